@@ -22,7 +22,10 @@ afterAll(() => lab?.[Symbol.asyncDispose]());
 const { signal } = new AbortController();
 const run = (engine: Engine, statements: string) => lab.copy(engine).run(statements);
 const serversOf = async (engine: Engine) => [lab.copy(engine).found ?? []].flat();
-const cleared = { postgresql: 'drop schema public cascade; create schema public;', mysql: 'drop database shop; create database shop; use shop;' };
+const cleared = {
+  postgresql: 'drop schema public cascade; create schema public;',
+  mysql: 'drop database shop; create database shop; use shop;',
+};
 
 /** `meanwhile` runs at the time of the capture. */
 async function record(engine: Engine, meanwhile = '') {
@@ -54,7 +57,8 @@ function overwrite(path: string, position: number): void {
   closeSync(file);
 }
 
-const shopOf = (servers: Awaited<ReturnType<typeof record>>) => servers[0]?.databases.find(({ name }) => name === 'shop');
+const shopOf = (servers: Awaited<ReturnType<typeof record>>) =>
+  servers[0]?.databases.find(({ name }) => name === 'shop');
 
 describe.each(['postgresql', 'mysql'] as const)('%s', (engine) => {
   test('a server with a database but without tables fails', async () => {
@@ -62,22 +66,40 @@ describe.each(['postgresql', 'mysql'] as const)('%s', (engine) => {
   });
 
   test('only lasting rows are required, and their loss fails', async () => {
-    const volatile = engine === 'mysql' ? 'create table cache (id int) engine = memory' : 'create unlogged table cache (id int)';
-    await run(engine, `${cleared[engine]} create table orders (id int); create table jobs (id int); create table staging (id int); ${volatile};
-      insert into orders values (1); insert into jobs values (1); insert into cache values (1);`);
-    const servers = await record(engine, 'delete from jobs; insert into jobs values (2); insert into orders values (2); drop table staging;');
+    const volatile =
+      engine === 'mysql' ? 'create table cache (id int) engine = memory' : 'create unlogged table cache (id int)';
+    await run(
+      engine,
+      `${cleared[engine]} create table orders (id int); create table jobs (id int); create table staging (id int); ${volatile};
+      insert into orders values (1); insert into jobs values (1); insert into cache values (1);`,
+    );
+    const servers = await record(
+      engine,
+      'delete from jobs; insert into jobs values (2); insert into orders values (2); drop table staging;',
+    );
     expect([shopOf(servers)?.filled, shopOf(servers)?.others.toSorted()]).toEqual([['orders'], ['cache', 'jobs']]);
     await run(engine, 'delete from jobs; delete from cache;');
     expect(await prove(engine, servers)).toBe('Passed: ');
     await run(engine, 'delete from orders; drop table jobs;');
-    expect(await prove(engine, servers)).toMatch(/^Failed: jobs of shop in \w+ is missing; orders of shop in \w+ had rows, but has none/);
+    expect(await prove(engine, servers)).toMatch(
+      /^Failed: jobs of shop in \w+ is missing; orders of shop in \w+ had rows, but has none/,
+    );
   });
 
   test('a locked table delays no listing, and hides no other table', async () => {
-    await run(engine, `${cleared[engine]} create table a as select 1 as id; create table b as select 1 as id; create table c as select 1 as id;`);
-    const shell = shellOf(lab.copy(engine).found as FoundServer, { patienceMs: 120_000, signal, timers: realWorld.timers });
+    await run(
+      engine,
+      `${cleared[engine]} create table a as select 1 as id; create table b as select 1 as id; create table c as select 1 as id;`,
+    );
+    const shell = shellOf(lab.copy(engine).found as FoundServer, {
+      patienceMs: 120_000,
+      signal,
+      timers: realWorld.timers,
+    });
     const holder = await shell.start(engine === 'mysql' ? 'client --unbuffered shop' : 'client', { database: 'shop' });
-    await holder.write(Buffer.from(`${engine === 'mysql' ? 'lock tables b write' : 'begin; lock table b'}; select 1;\n`));
+    await holder.write(
+      Buffer.from(`${engine === 'mysql' ? 'lock tables b write' : 'begin; lock table b'}; select 1;\n`),
+    );
     await holder.output[Symbol.asyncIterator]().next();
     const servers = await record(engine).finally(() => holder.endInput());
     expect([shopOf(servers)?.filled.toSorted(), shopOf(servers)?.others]).toEqual([['a', 'c'], ['b']]);
@@ -85,27 +107,46 @@ describe.each(['postgresql', 'mysql'] as const)('%s', (engine) => {
 });
 
 test('PostgreSQL: partitions and other schemas have the same names in the record and in the copy', async () => {
-  await run('postgresql', `${cleared.postgresql} create schema "a b"; create table "a b"."it's %s $$" as select 1 as id;
-    create table events (id int) partition by list (id); create table part partition of events default; insert into events values (1);`);
+  await run(
+    'postgresql',
+    `${cleared.postgresql} create schema "a b"; create table "a b"."it's %s $$" as select 1 as id;
+    create table events (id int) partition by list (id); create table part partition of events default; insert into events values (1);`,
+  );
   const servers = await record('postgresql');
-  expect([shopOf(servers)?.filled.toSorted(), await prove('postgresql', servers)]).toEqual([["a b.it's %s $$", 'events'], 'Passed: ']);
+  expect([shopOf(servers)?.filled.toSorted(), await prove('postgresql', servers)]).toEqual([
+    ["a b.it's %s $$", 'events'],
+    'Passed: ',
+  ]);
   await run('postgresql', 'drop schema "a b" cascade');
 });
 
 test('PostgreSQL: a refused login and a missing permission are not proven, and a damaged page fails', async () => {
-  await run('postgresql', `${cleared.postgresql} create table orders as select generate_series(1, 1000) as id; create user app;
-    grant usage on schema public to app;`);
+  await run(
+    'postgresql',
+    `${cleared.postgresql} create table orders as select generate_series(1, 1000) as id; create user app;
+    grant usage on schema public to app;`,
+  );
   const [servers, { directory, found }] = [await record('postgresql'), lab.copy('postgresql')];
   const as = (POSTGRES_USER: string): Partial<FoundServer> => ({
     start: (script, variables) => (found as FoundServer).start(script, { ...variables, POSTGRES_USER }),
   });
-  expect(await prove('postgresql', servers, as('nobody'))).toMatch(/^Inconclusive: .*does not exist.*--accept-loss postgresql$/);
-  expect(await prove('postgresql', servers, as('app'))).toMatch(/^Inconclusive: .*permission denied.*--accept-loss shop\/orders$/);
+  expect(await prove('postgresql', servers, as('nobody'))).toMatch(
+    /^Inconclusive: .*does not exist.*--accept-loss postgresql$/,
+  );
+  expect(await prove('postgresql', servers, as('app'))).toMatch(
+    /^Inconclusive: .*permission denied.*--accept-loss shop\/orders$/,
+  );
   // The pages of a copied database are on disk, and in no buffer.
   await run('postgresql', 'create database copied template shop strategy file_copy');
-  const [oid, file] = (await run('postgresql', "select oid, pg_relation_filenode('orders') from pg_database where datname = 'copied'")).trim().split('\t');
+  const [oid, file] = (
+    await run('postgresql', "select oid, pg_relation_filenode('orders') from pg_database where datname = 'copied'")
+  )
+    .trim()
+    .split('\t');
   overwrite(join(directory, `base/${oid}/${file}`), 8_192);
-  expect(await prove('postgresql', await record('postgresql'))).toMatch(/^Failed: orders of copied in postgresql is damaged: .*invalid page/);
+  expect(await prove('postgresql', await record('postgresql'))).toMatch(
+    /^Failed: orders of copied in postgresql is damaged: .*invalid page/,
+  );
 });
 
 test('Redis: only keys that are saved and never expire are required', async () => {
@@ -122,7 +163,8 @@ test('Redis: only keys that are saved and never expire are required', async () =
 
 test("SQLite: an application's own collation is no damage, but a damaged index is", async () => {
   const schema = `create table notes as select value as id from generate_series(1, 9); create index by_id on notes (id collate nocase);`;
-  const collate = (from: string, to: string) => `.dbconfig defensive off\npragma writable_schema = on; update sqlite_schema set sql = replace(sql, '${from}', '${to}');`;
+  const collate = (from: string, to: string) =>
+    `.dbconfig defensive off\npragma writable_schema = on; update sqlite_schema set sql = replace(sql, '${from}', '${to}');`;
   await run('sqlite', schema);
   await run('sqlite', collate('nocase', 'own_order'));
   expect(await prove('sqlite', [])).toBe('Passed: ');

@@ -1,5 +1,5 @@
 // The phases of a proof in virtual time. The test plays the backup's catalog, and the nodes that read the copy.
-import { resources } from '@berth/api';
+import { backupDamageText, resources } from '@berth/api';
 import type { BackupContents } from '@berth/api/backup';
 import { type DataReport, joinedReports, type SavedServer } from '@berth/api/databases';
 import { expect, test } from 'vitest';
@@ -9,9 +9,9 @@ import { openShop, shop } from './copied-shop.ts';
 
 const dump = { image: 'postgres:17', restart: 'always', entrypoint: ['dump-loop'], volumes: ['data:/dumps'] };
 
-async function openProof() {
+async function openProof(more: object = {}) {
   const { cluster, context, copies, list, run } = await openShop();
-  expect((await run(shop(1, { dump }))).code).toBe(0);
+  expect((await run(shop(1, { dump, ...more }))).code).toBe(0);
   const claim = list(resources.persistentVolumeClaims, 'shop')[0]?.metadata.name ?? '';
   const kinds = [resources.secrets, resources.configMaps, resources.persistentVolumeClaims, resources.deployments];
   const place = { claim, kind: 'postgresql', service: 'db' };
@@ -20,23 +20,38 @@ async function openProof() {
   const backup: BackupContents = {
     ...{ time: '2026-01-01T00:00:00Z', namespace: { metadata: { name: 'shop' } }, withheld: [], failed: {} },
     objects: kinds.flatMap((kind) =>
-      list(kind as typeof resources.secrets, 'shop').map((each) => ({ ...each, apiVersion: kind.apiVersion, kind: kind.kind })),
+      list(kind as typeof resources.secrets, 'shop').map((each) => ({
+        ...each,
+        apiVersion: kind.apiVersion,
+        kind: kind.kind,
+      })),
     ),
     // With an empty source, the claim of the copy waits for no restore.
     sources: { [claim]: '' },
     contents: { [claim]: { files: 9, bytes: 900, servers: [server] } },
   };
-  const services = () => copies().flatMap(({ metadata }) => list(resources.pods, metadata.name)).map(({ spec }) => spec.containers[0]?.name);
+  const services = () =>
+    copies()
+      .flatMap(({ metadata }) => list(resources.pods, metadata.name))
+      .map(({ spec }) => spec.containers[0]?.name);
   cluster.copyObservers.nodeFor = async () => ({ nodeName: list(resources.nodes)[0]?.metadata.name ?? '' });
 
-  async function prove({ files = 9, rows = 5, saved = {}, found = {}, spec = {} }: Trial = {}) {
+  async function prove({ files = 9, rows = 5, saved = {}, found = {}, spec = {}, error }: Trial = {}) {
     const running = new Map<string, readonly unknown[]>();
-    cluster.releaseResponseOf = ({ path }) => (path.includes('/storedbackups/') ? { ...backup, ...saved } : undefined);
+    cluster.releaseResponseOf = ({ path }) => {
+      if (error !== undefined && path.endsWith('/restores'))
+        return { items: [{ status: { claims: [{ name: claim, error }] } }] };
+      return path.includes('/storedbackups/') ? { ...backup, ...saved } : undefined;
+    };
     cluster.copyObservers.readData = async ({ step }) => {
       if (!running.has(step)) running.set(step, services());
       const volumes = [{ claim, files, directories: [{ kind: 'postgresql', path: '' }] }];
       const tables = [{ ...place, database: 'shop', table: 'orders', rows }];
-      const all = { servers: [{ service: 'db', place }], databases: [{ ...place, database: 'shop', tables: 1 }], tables };
+      const all = {
+        servers: [{ service: 'db', place }],
+        databases: [{ ...place, database: 'shop', tables: 1 }],
+        tables,
+      };
       return joinedReports([{ volumes, ...all, ...found }]);
     };
     const first = await startCopy(context, { purpose: 'Proof', data: { backup: 'one', target: 'default' }, ...spec });
@@ -49,6 +64,8 @@ async function openProof() {
 interface Trial {
   readonly files?: number;
   readonly rows?: number;
+  /** That of the restore. */
+  readonly error?: string;
   readonly saved?: Partial<BackupContents>;
   readonly found?: Partial<DataReport>;
   readonly spec?: Partial<Parameters<typeof startCopy>[1]>;
@@ -65,10 +82,20 @@ test('the files are compared before anything runs, and the tables while only the
 test.each<readonly [string, string, Trial]>([
   ['Failed', 'but the restored copy has 8', { files: 8 }],
   ['Failed', 'orders of shop in db had rows, but has none', { rows: 0 }],
+  ['Failed', 'cannot be restored', { error: `the repository ${backupDamageText}` }],
+  ['Inconclusive', 'cannot be restored', { error: 'a request to the target failed' }],
   ['Passed', '', { files: 8, rows: 0, spec: { acceptedLosses: ['data'] } }],
   ['Inconclusive', 'the backup has no record of what data contained', { rows: 0, saved: { contents: {} } }],
-  ['Inconclusive', 'does not answer: no server runs. To wait longer', { found: { servers: [] }, spec: { timeoutSeconds: 20 } }],
-  ['Failed', '/srv/media is not backed up', { saved: { omissions: [{ stack: 'shop', message: '/srv/media is not backed up' } as never] } }],
+  [
+    'Inconclusive',
+    'does not answer: no server runs. To wait longer',
+    { found: { servers: [] }, spec: { timeoutSeconds: 20 } },
+  ],
+  [
+    'Failed',
+    '/srv/media is not backed up',
+    { saved: { omissions: [{ stack: 'shop', message: '/srv/media is not backed up' } as never] } },
+  ],
 ])('%s: %s', async (phase, text, trial) => {
   const { message = '', ...result } = await (await openProof()).prove(trial);
   expect([result.phase, message]).toEqual([phase, expect.stringContaining(text)]);
@@ -88,11 +115,16 @@ test('a host that gives an error on intact data fails it', async () => {
   expect(await prove()).toMatchObject({ phase: 'Failed', message: expect.stringContaining('500') });
 });
 
-test.each(['db', 'web'])('%s fails it if it does not stay ready', async (service) => {
-  const { cluster, prove } = await openProof();
+test.each(['db', 'web', 'audit'])('a crash of the database, a service or a check fails it: %s', async (service) => {
+  const { cluster, prove } = await openProof({
+    audit: { image: 'audit:1', profiles: ['copy'], 'x-berth-copy': { run: 'check' } },
+  });
   cluster.world.timers.every(250, () => {
     for (const pod of cluster.core.cache.of(resources.pods).list())
-      if (pod.metadata.namespace !== 'shop' && pod.status?.containerStatuses?.some(({ name, state }) => name === service && state?.running))
+      if (
+        pod.metadata.namespace !== 'shop' &&
+        pod.status?.containerStatuses?.some(({ name, state }) => name === service && state?.running)
+      )
         cluster.crash(pod);
   });
   expect(await prove()).toMatchObject({ phase: 'Failed', message: expect.stringContaining(service) });

@@ -28,7 +28,7 @@ test('a record has only the tables and rows that have lasted from one listing to
 });
 
 test('servers that hang delay a backup once, and are recorded where it has their data', async () => {
-  const world = new VirtualWorld();
+  const world = new VirtualWorld({ seed: 1, clockReadUs: 0 });
   const server = (directory: string, storage?: FoundServer['storage']): FoundServer => ({
     ...{ directory, storage, service: 'db', command: [], kind: databaseKinds[0] as FoundServer['kind'] },
     start: () => new Promise(() => undefined),

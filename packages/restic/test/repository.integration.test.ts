@@ -3,9 +3,10 @@
 import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdir, readdir, readlink, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, readlink, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { backupDamageText } from '@berth/api';
 import { temporaryDirectory } from '@berth/testing';
 import { messageOf, realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
@@ -26,6 +27,20 @@ function repositoryIn(directory: string, command: readonly string[] = []): Repos
     new AbortController().signal,
   );
 }
+
+test('a restore notices one changed bit in the content of a file', async () => {
+  await using directory = await temporaryDirectory('restic');
+  const [data, repository] = [join(directory.path, 'data'), repositoryIn(directory.path)];
+  await mkdir(data);
+  await writeFile(join(data, 'photo'), randomBytes(300_000));
+  await repository.create();
+  const { snapshot } = await repository.backup(data, { tags: [] });
+  const pack = (await run('find', [join(directory.path, 'target/data'), '-type', 'f', '-size', '+200k'])).stdout.trim();
+  const bytes = await readFile(pack);
+  bytes.writeUInt8(bytes.readUInt8(5_000) ^ 1, 5_000);
+  await writeFile(pack, bytes);
+  await expect(repository.restore(snapshot, join(directory.path, 'restored'))).rejects.toThrow(backupDamageText);
+});
 
 test('a full target is named at once, and its earlier backup stays restorable', async () => {
   await using directory = await temporaryDirectory('restic');

@@ -1,7 +1,13 @@
 import { type DataGap, type DataReport, joinedReports, type SavedServer } from '@berth/api/databases';
 import { describe, expect, test } from 'vitest';
 import { captureFailure } from '../src/copies/copy-filling.ts';
-import { inventoryLines, type Judgement, judgeFiles, judgeTables, missingRecord } from '../src/copies/proof-verdicts.ts';
+import {
+  inventoryLines,
+  type Judgement,
+  judgeFiles,
+  judgeTables,
+  missingRecord,
+} from '../src/copies/proof-verdicts.ts';
 
 const names = new Map([
   ['c1', 'data'],
@@ -34,11 +40,15 @@ describe('files', () => {
     { kind: 'postgresql', path: 'pg' },
   ];
   function judged({ had = [1_200, 3], has = had, servers = [server()], found = directories, accepted = [] }: Case) {
-    const saved = had.map((files, at) => [`c${at + 1}`, { files, bytes: files * 1_024, servers: at ? [] : servers }] as const);
+    const saved = had.map(
+      (files, at) => [`c${at + 1}`, { files, bytes: files * 1_024, servers: at ? [] : servers }] as const,
+    );
     const volumes = has.map((files, at) => ({ claim: `c${at + 1}`, files, directories: at ? [] : found }));
     return shown(judgeFiles({ accepted, names, saved: new Map(saved), report: joinedReports([{ volumes }]) }));
   }
-  type Case = Partial<Record<'had' | 'has', number[]> & { servers: SavedServer[]; found: typeof directories; accepted: string[] }>;
+  type Case = Partial<
+    Record<'had' | 'has', number[]> & { servers: SavedServer[]; found: typeof directories; accepted: string[] }
+  >;
 
   test('every volume gets a line, also an empty one', () => {
     expect(judged({ had: [1_200, 0], has: [1_201, 0] })).toEqual({
@@ -51,7 +61,9 @@ describe('files', () => {
   });
 
   test('one missing file fails, unless its volume is accepted', () => {
-    const text = expect.stringMatching(/^uploads had 3 files \(3.* KiB\), but the restored copy has 2\. To accept that, pass --accept-loss uploads$/);
+    const text = expect.stringMatching(
+      /^uploads had 3 files \(3.* KiB\), but the restored copy has 2\. To accept that, pass --accept-loss uploads$/,
+    );
     expect(judged({ has: [1_200, 2] })).toMatchObject({ phase: 'Failed', message: text });
     expect(judged({ has: [1_200, 2], accepted: ['data'] }).phase).toBe('Failed');
     expect(judged({ has: [1_200, 2], accepted: ['uploads'] })).toMatchObject({
@@ -78,17 +90,22 @@ describe('files', () => {
   test('a backup without any data is not proven, until that is accepted', () => {
     expect(judged({ had: [0, 0], servers: [] })).toMatchObject({
       phase: 'Inconclusive',
-      message: expect.stringMatching(/^data is empty, and no other volume has data; uploads .* --accept-loss data --accept-loss uploads$/),
+      message: expect.stringMatching(
+        /^data is empty, and no other volume has data; uploads .* --accept-loss data --accept-loss uploads$/,
+      ),
     });
     expect(judged({ had: [0, 0], servers: [], accepted: ['data', 'uploads'] }).phase).toBe('Passed');
   });
 
-  test.each([{ has: [1_200] }, { had: [1_200], has: [1_200, 3] }])('a volume that was not compared has not passed: %j', (own) => {
-    expect(judged(own)).toMatchObject({
-      phase: 'Inconclusive',
-      message: 'no node has compared uploads. To go on without that check, pass --accept-loss uploads',
-    });
-  });
+  test.each([{ has: [1_200] }, { had: [1_200], has: [1_200, 3] }])(
+    'a volume that was not compared has not passed: %j',
+    (own) => {
+      expect(judged(own)).toMatchObject({
+        phase: 'Inconclusive',
+        message: 'no node has compared uploads. To go on without that check, pass --accept-loss uploads',
+      });
+    },
+  );
 });
 
 describe('tables', () => {
@@ -99,15 +116,27 @@ describe('tables', () => {
     databases: [{ ...shop, tables: 2 }],
     tables: tablesOf({ jobs: 0, orders: 5_000 }),
   };
-  const gap = (place: object, more: Partial<DataGap> = {}): DataGap => ({ ...db, ...place, cause: 'error', problem: 'no', ...more });
-  function judged(found: Partial<DataReport>, { servers = [server()], accepted = [] as string[], started = ['web', 'db'] } = {}) {
+  const gap = (place: object, more: Partial<DataGap> = {}): DataGap => ({
+    ...db,
+    ...place,
+    cause: 'error',
+    problem: 'no',
+    ...more,
+  });
+  function judged(
+    found: Partial<DataReport>,
+    { servers = [server()], accepted = [] as string[], started = ['web', 'db'] } = {},
+  ) {
     const saved = new Map([
       ['c1', { files: 1, bytes: 1, servers }],
       ['unused', { files: 1, bytes: 1, servers: [server({ service: 'other' })] }],
     ]);
     return shown(judgeTables({ accepted, names, saved, report: joinedReports([{ ...intact, ...found }]) }, started));
   }
-  const failure = (text: string, name: string) => ({ phase: 'Failed', message: `${text}. To accept that, pass --accept-loss ${name}` });
+  const failure = (text: string, name: string) => ({
+    phase: 'Failed',
+    message: `${text}. To accept that, pass --accept-loss ${name}`,
+  });
 
   test('a table that had no lasting row may be empty, and the largest table comes first', () => {
     expect(judged({ tables: tablesOf({ jobs: 0, orders: 5_000, added: 1 }) })).toEqual({
@@ -119,12 +148,24 @@ describe('tables', () => {
   test.each<readonly [string, string, Partial<DataReport>]>([
     ['orders of shop in db had rows, but has none', 'shop/orders', { tables: tablesOf({ jobs: 1, orders: 0 }) }],
     ['orders of shop in db is missing', 'shop/orders', { tables: tablesOf({ jobs: 1 }) }],
-    ['jobs of shop in db is missing', 'shop/jobs', { tables: [...tablesOf({ orders: 1 }), ...tablesOf({ jobs: 1 }, { ...db, database: 'b' })] }],
+    [
+      'jobs of shop in db is missing',
+      'shop/jobs',
+      { tables: [...tablesOf({ orders: 1 }), ...tablesOf({ jobs: 1 }, { ...db, database: 'b' })] },
+    ],
     ['shop in db is missing', 'shop', { databases: [{ ...db, database: 'b', tables: 1 }] }],
     ['the database in db does not run on data', 'db', { servers: [], databases: [], tables: [] }],
-    ['orders of shop in db is damaged: no', 'shop/orders', { tables: tablesOf({ jobs: 1 }), gaps: [gap({ ...shop, table: 'orders' }, { isDamage: true })] }],
+    [
+      'orders of shop in db is damaged: no',
+      'shop/orders',
+      { tables: tablesOf({ jobs: 1 }), gaps: [gap({ ...shop, table: 'orders' }, { isDamage: true })] },
+    ],
     ['shop in db is damaged: no', 'shop', { databases: [], tables: [], gaps: [gap(shop, { isDamage: true })] }],
-    ['my app.db in uploads is damaged: no', "'my app.db'", { gaps: [{ claim: 'c2', kind: 'sqlite', database: 'my app.db', cause: 'error', problem: 'no', isDamage: true }] }],
+    [
+      'my app.db in uploads is damaged: no',
+      "'my app.db'",
+      { gaps: [{ claim: 'c2', kind: 'sqlite', database: 'my app.db', cause: 'error', problem: 'no', isDamage: true }] },
+    ],
   ])('%s', (text, name, found) => {
     const result = judged(found);
     expect(result).toMatchObject(failure(text, name));
@@ -144,19 +185,25 @@ describe('tables', () => {
     expect(judged({ gaps }, { servers: [] }).lines[0]).toMatch(/^note data: shop in db/);
   });
 
-  test.each(['postgresql', 'mysql', 'mongodb'])('%s without any table fails, although production had none either', (kind) => {
-    const place = { ...db, kind };
-    const found = { servers: [{ service: 'db', place }], databases: [{ ...place, database: 'shop', tables: 0 }] };
-    const servers = [server({ kind, databases: [{ name: 'shop', filled: [], others: [] }] })];
-    const tables = tablesOf({ notes: 1 }, { ...shop, kind: 'sqlite' });
-    expect(judged({ ...found, tables }, { servers })).toMatchObject(
-      failure(`the database in db has no ${kind === 'mongodb' ? 'collections' : 'tables'}`, 'db'),
-    );
-  });
+  test.each(['postgresql', 'mysql', 'mongodb'])(
+    '%s without any table fails, although production had none either',
+    (kind) => {
+      const place = { ...db, kind };
+      const found = { servers: [{ service: 'db', place }], databases: [{ ...place, database: 'shop', tables: 0 }] };
+      const servers = [server({ kind, databases: [{ name: 'shop', filled: [], others: [] }] })];
+      const tables = tablesOf({ notes: 1 }, { ...shop, kind: 'sqlite' });
+      expect(judged({ ...found, tables }, { servers })).toMatchObject(
+        failure(`the database in db has no ${kind === 'mongodb' ? 'collections' : 'tables'}`, 'db'),
+      );
+    },
+  );
 
   test('Redis may be empty', () => {
     const found = { servers: [{ service: 'db', place: { ...db, kind: 'redis' } }], databases: [], tables: [] };
-    expect(judged(found, { servers: [server({ kind: 'redis', databases: [] })] })).toEqual({ phase: 'Passed', lines: [] });
+    expect(judged(found, { servers: [server({ kind: 'redis', databases: [] })] })).toEqual({
+      phase: 'Passed',
+      lines: [],
+    });
   });
 
   const unread = 'To go on without that check, pass --accept-loss';
@@ -175,8 +222,16 @@ describe('tables', () => {
       { gaps: [gap({ database: 'x' })] },
       { servers: [server({ databases: [blog] })] },
     ],
-    [`the database in db did not run during the backup, so its tables were not recorded. ${again} db`, {}, { servers: [] }],
-    [`the database in old was not read, because that service does not run in a copy. ${unread} old`, {}, { servers: [server(), server({ service: 'old' })] }],
+    [
+      `the database in db did not run during the backup, so its tables were not recorded. ${again} db`,
+      {},
+      { servers: [] },
+    ],
+    [
+      `the database in old was not read, because that service does not run in a copy. ${unread} old`,
+      {},
+      { servers: [server(), server({ service: 'old' })] },
+    ],
   ])('not proven: %s', (message, found, options) => {
     const result = judged(found, options);
     expect(result).toMatchObject({ phase: 'Inconclusive', message });

@@ -68,8 +68,22 @@ test('a backup is proven on another node, and leaves production and the nodes as
   });
 });
 
-test('a schedule notices that a table has lost its rows, and the remedy ends the problem', async () => {
-  await sql('delete from orders');
+test('a schedule notices a damaged table but no emptied one, and the remedy ends the problem', async () => {
+  await sql('delete from orders; create table notes as select generate_series(1, 1000) as id');
+  await sql('checkpoint');
+  const file = await sql("select current_setting('data_directory') || '/' || pg_relation_filepath('notes')");
+  await succeed(
+    'stack',
+    'exec',
+    'shop',
+    'db',
+    'dd',
+    'if=/dev/urandom',
+    `of=${file}`,
+    'bs=8192',
+    'count=1',
+    'conv=notrunc',
+  );
   await writeFile(upload, 'second');
   await succeed('backup', 'schedule', 'often', '-n', 'shop', '--cron', '@every 20s', '--start');
   const status = await until({
@@ -79,7 +93,9 @@ test('a schedule notices that a table has lost its rows, and the remedy ends the
     condition: (text) => text.includes('failed its proof'),
   });
   await succeed('delete', 'backupschedule/often', '-n', 'shop');
-  expect(status).toMatch(/orders: 5,000 rows before, 0 after.*--accept-loss orders/);
+  await sql('drop table notes');
+  expect(status).toMatch(/proof: notes of postgres in db is damaged.*--accept-loss postgres\/notes/);
+  expect(status).not.toContain('orders');
   const [, ...remedy] = /"(berth backup verify often[^"]+)"/.exec(status)?.[1]?.split(' ') ?? [];
   await until({
     what: 'no proof runs',
@@ -87,7 +103,7 @@ test('a schedule notices that a table has lost its rows, and the remedy ends the
     poll: () => cluster.kubectl.run('get', 'namespaces'),
     condition: (text) => !text.includes('copy-'),
   });
-  expect(await berth(...remedy, '--accept-loss', 'orders')).toMatch(/is proven.*exit 0$/s);
+  expect(await berth(...remedy, '--accept-loss', 'postgres/notes')).toMatch(/is proven.*exit 0$/s);
   expect(await berth('status')).not.toContain('failed its proof');
   await until({ what: 'the copy is gone', withinMs: 120_000, poll: volumes, condition: (now) => now.length <= 2 });
 });
@@ -117,13 +133,15 @@ test('the orders that a rollback has set aside are opened with the release that 
   });
 });
 
-test('a backup whose volumes are all empty fails, although no database shows that', async () => {
+test('a backup whose volumes are all empty is not proven, although no database shows that', async () => {
   const web = { image: programsImage, command: ['sleep', '3600'], init: true, volumes: ['./uploads:/uploads'] };
   const [, file = ''] = await project({}, 'notes');
   await writeFile(file, JSON.stringify({ services: { web } }));
   await succeed('stack', 'deploy', 'notes', '-c', file);
   await succeed('backup', 'create', 'blank', '-n', 'notes');
-  expect(await berth('backup', 'verify', 'blank', '-n', 'notes', '--start')).toMatch(/are empty.*exit 1$/s);
+  expect(await berth('backup', 'verify', 'blank', '-n', 'notes', '--start')).toMatch(
+    /is empty, and no other volume has data.*exit 6$/s,
+  );
 });
 
 test('staging on the other node gets the prepared data and its own migration, and the names cannot be exchanged', async () => {

@@ -117,7 +117,10 @@ test('the tables of the servers reach the target as far as they fit, and then le
   cluster.create('pods', { metadata: { name: 'db', namespace: 'shop' }, spec: { nodeName: 'n1', volumes } });
   const databases = [{ name: 'shop', filled: ['x'.repeat(300_000)], others: [] }];
   const servers = JSON.stringify([{ service: 'db', kind: 'mysql', directory: '/data', path: '', databases }]);
-  reports['backup shop'] = { state: 'done', result: [servers, servers, '[1]'].map((each) => ({ ...copy, servers: each })) };
+  reports['backup shop'] = {
+    state: 'done',
+    result: [servers, servers, '[1]'].map((each) => ({ ...copy, servers: each })),
+  };
   create('shop', 'one');
   expect(offered.map((each) => each.servers)).toEqual([servers, expect.stringContaining('too many tables'), undefined]);
   expect([states(), JSON.stringify(first()).includes('"servers"')]).toEqual([['Stored', 'Stored', 'Stored'], false]);

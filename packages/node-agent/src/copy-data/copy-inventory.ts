@@ -59,8 +59,9 @@ export async function reach(places: CopyPlaces, task: DataTask, { signal }: Work
   return joinedReports([{ servers: await Promise.all(states) }]);
 }
 
-/** The login has worked, but may not read this database or table. */
-const missingPermission = /permission denied|command denied|row-level security/;
+/** The login may not read this database or table, or the server of the copy lacks resources. */
+const otherCause =
+  /permission denied|command denied|row-level security|out of (?:shared )?memory|no space left|too many/i;
 /** The other errors of SQLite come from the node, or from a function that only the application has. */
 const sqliteDamage = /malformed|not a database/;
 
@@ -82,7 +83,7 @@ export async function inventory(places: CopyPlaces, task: DataTask, work: WorkPl
   const parts: Partial<DataReport>[] = [{ volumes: volumes.map(({ content }) => content) }];
   for (const server of (await places.serversIn(task.namespace)).filter(({ storage }) => storage !== undefined)) {
     const source = serverSource(shellOf(server, limits), readerOf(server));
-    const isDamage = (problem: string) => !readerOf(server).refusal.test(problem) && !missingPermission.test(problem);
+    const isDamage = (problem: string) => !readerOf(server).refusal.test(problem) && !otherCause.test(problem);
     const own = withDamage(await inventoryOf(work, source, placeOf(server)), isDamage);
     parts.push({ ...own, servers: [{ service: server.service, place: placeOf(server) }] });
   }

@@ -9,7 +9,7 @@ export const copyActivities = {
   Preparing: 'checking that the stack can be copied',
   Clearing: 'removing the earlier data',
   Copying: 'copying the data',
-  Counting: 'starting the databases and counting their rows',
+  Counting: 'starting the databases and reading their tables',
   Starting: 'starting the services',
   StartingControl: 'starting the serving release on the copy',
   PreparingData: 'running the preparing services',
