@@ -1,5 +1,5 @@
 // The phases of a proof in virtual time. The test plays the backup's catalog, and the nodes that read the copy.
-import { backupDamageText, resources } from '@berth/api';
+import { backupDamageText, type Pod, resources } from '@berth/api';
 import type { BackupContents } from '@berth/api/backup';
 import { type DataReport, joinedReports, type SavedServer } from '@berth/api/databases';
 import { expect, test } from 'vitest';
@@ -115,10 +115,34 @@ test('a host that gives an error on intact data fails it', async () => {
   expect(await prove()).toMatchObject({ phase: 'Failed', message: expect.stringContaining('500') });
 });
 
-test.each(['db', 'web', 'audit'])('a crash of the database, a service or a check fails it: %s', async (service) => {
-  const { cluster, prove } = await openProof({
-    audit: { image: 'audit:1', profiles: ['copy'], 'x-berth-copy': { run: 'check' } },
+test('a check that exits with an error fails it', async () => {
+  const audit = { image: 'audit:1', profiles: ['copy'], 'x-berth-copy': { run: 'check' } };
+  const { cluster, prove } = await openProof({ audit });
+  const { cache, registry } = cluster.core;
+  const terminated = { exitCode: 3, reason: 'Error' };
+  const container = {
+    name: 'audit',
+    image: 'audit:1',
+    imageID: '',
+    ready: false,
+    restartCount: 0,
+    state: { terminated },
+  };
+  const ended = (pod: Pod): Pod => ({
+    ...pod,
+    status: { ...pod.status, phase: 'Failed', containerStatuses: [container] },
   });
+  const writes = { requester: { user: 'node', groups: ['system:masters'] }, cause: 'test' };
+  cluster.world.timers.every(250, () => {
+    for (const { metadata, spec, status } of cache.of(resources.pods).list())
+      if (spec.containers[0]?.name === 'audit' && status?.phase === 'Pending')
+        void registry.modify(resources.pods, metadata, 'status', ended, writes).catch(() => undefined);
+  });
+  expect(await prove()).toMatchObject({ phase: 'Failed', message: expect.stringMatching(/audit.*3/) });
+});
+
+test.each(['db', 'web'])('%s fails it if it does not stay ready', async (service) => {
+  const { cluster, prove } = await openProof();
   cluster.world.timers.every(250, () => {
     for (const pod of cluster.core.cache.of(resources.pods).list())
       if (
