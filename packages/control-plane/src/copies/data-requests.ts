@@ -41,7 +41,12 @@ export async function readData(ports: DataPorts, request: CopyDataRequest): Prom
   const resource = { group: '', version: 'v1', plural: 'pods', subresource: 'exec', namespace: request.namespace };
   if (!(await ports.authorize(author, { verb: 'create', path: '', resource })).allowed)
     throw new Error('the data cannot be read, because you may not run commands in the containers of the stack');
-  const reports = [...volumesByNode(ports.cache, request.namespace)].map(([nodeName, volumes]) =>
+  // A node ends its comparison when its baseline is gone, so one without a baseline takes no part.
+  const compares = !['survey', 'reach', 'inventory'].includes(request.step);
+  const nodes = [...volumesByNode(ports.cache, request.namespace)].filter(
+    ([, volumes]) => !compares || volumes.some(({ baseline }) => baseline !== undefined),
+  );
+  const reports = nodes.map(([nodeName, volumes]) =>
     askNode(ports, request, nodeName, { ...fields, volumes }).catch((cause: unknown) => {
       throw new Error(`node ${nodeName} cannot read the data of the copy: ${messageOf(cause)}`, { cause });
     }),
