@@ -211,6 +211,8 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   },
   'stack/src/copies/proof-verdicts.ts': {
     'judgeFiles: report.volumes.find -> findLast': uniqueKey,
+    'gapFinding: gapTexts([gap], names)[0] -> last': oneElement,
+    'tableLines: own[0] -> last': 'all tables of a group have the same database',
   },
   'stack/src/copies/verdicts.ts': {
     'uncountedVerdict: after.find -> findLast': anyCause,

@@ -251,6 +251,7 @@ describe('tables', () => {
       databases: [...intact.databases, { ...second, database: 'blog', tables: 1 }],
       tables: [...intact.tables, ...tablesOf({ posts: 1 }, { ...second, database: 'blog' })],
     };
+    expect(judged(found).message).toMatch(/^the database in second did not run during the backup/);
     expect(judged(found, { servers: [server(), server({ service: 'second', databases: [] })] }).phase).toBe('Passed');
   });
 
