@@ -16,7 +16,7 @@ import { DatabaseLab, type Engine } from './database-lab.ts';
 let lab: DatabaseLab;
 beforeAll(async () => {
   lab = await DatabaseLab.open(['postgresql', 'mysql', 'sqlite', 'redis']);
-}, 180_000);
+});
 afterAll(() => lab?.[Symbol.asyncDispose]());
 
 const { signal } = new AbortController();

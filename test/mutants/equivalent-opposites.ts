@@ -212,7 +212,7 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   'stack/src/copies/proof-verdicts.ts': {
     'judgeFiles: report.volumes.find -> findLast': uniqueKey,
     'gapFinding: gapTexts([gap], names)[0] -> last': oneElement,
-    'tableLines: own[0] -> last': 'all tables of a group have the same database',
+    'tableLines: own[0] -> last': 'All tables of a group have the same database.',
   },
   'stack/src/copies/verdicts.ts': {
     'uncountedVerdict: after.find -> findLast': anyCause,

@@ -14,6 +14,7 @@ const readsMessage = new RegExp(
 /** Files, and directories with a final slash, that may read messages, by the reason. Paths are relative to `packages`. */
 const exceptions: Readonly<Record<string, readonly string[]>> = {
   'The texts are those of other programs or of Node.js.': [
+    'node-agent/src/copy-data/copy-inventory.ts',
     'node-agent/src/engine/',
     'node-agent/src/host/host-commands.ts',
     'node-agent/src/ingress/ingress-proxy.ts',

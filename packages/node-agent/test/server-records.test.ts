@@ -38,7 +38,12 @@ test('servers that hang delay a backup once, and are recorded where it has their
     ...[server('/host/pg'), server('/host/skipped/pg'), server('/tmp')],
   ];
   const containers = [{ name: 'db', image: 'db', volumeMounts: [{ name: 'v', mountPath: '/host' }] }];
-  const pod: Pod = { metadata: {}, spec: { containers, volumes: [{ name: 'v', hostPath: { path: '/srv/shop/db' } }] } };
+  const pod: Pod = {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: {},
+    spec: { containers, volumes: [{ name: 'v', hostPath: { path: '/srv/shop/db' } }] },
+  };
   const source = (path: string): HostSource => ({
     ...{ path, real: `/real${path}`, kind: 'directory', isMountPoint: false },
     ...{ skipped: ['db/skipped'], mountPoints: [], omitted: [] },
