@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { equivalentComparisons } from './equivalent-comparisons.ts';
 import { equivalentMutants } from './equivalent-mutants.ts';
 import { equivalentOpposites } from './equivalent-opposites.ts';
 import { type GuardGroup, guards } from './guard-list.ts';
@@ -31,7 +32,9 @@ async function check({ code, name, tests }: GuardGroup, selected: readonly strin
   const problems: string[] = [];
   let equivalent = 0;
   for (const { file, mutants } of files) {
-    const marks = new Set(Object.keys({ ...equivalentMutants[file], ...equivalentOpposites[file] }));
+    const marks = new Set(
+      Object.keys({ ...equivalentMutants[file], ...equivalentOpposites[file], ...equivalentComparisons[file] }),
+    );
     for (const mutant of mutants.filter(({ id }) => !caught.has(id))) {
       if (marks.delete(mutant.name)) equivalent++;
       else problems.push(`survived: packages/${file}:${mutant.line} ${mutant.name}`);

@@ -153,6 +153,7 @@ test('only a loss that the serving release has excused completely passes', () =>
     'passed: no table was locked for 1 s',
     'note: the acceptance of orders matches no loss',
   ]);
+  expect(judge({ losses: [loss({ ...orders, count: 0, excused: 9 })] }).phase).toBe('Passed');
   expect(judge({ losses: [loss({ ...orders, count: 1, excused: 9 })] }).phase).toBe('Failed');
 });
 
@@ -176,6 +177,16 @@ test('an error and a timeout are no pass, and each has its remedy', () => {
   ).toMatch(/^reading db has.*--accept-loss db,/);
   expect(judge({ gaps: [error] }, ['orders'])).toMatchObject({ phase: 'Passed', lines: { length: 3 } });
   expect(judge({ gaps: [timeout], losses: [loss(orders)] }).phase).toBe('Failed');
+});
+
+test('the narrowest acceptance is named, and only tables have locks', () => {
+  expect(judge({ losses: [loss(orders)] }, ['db', 'orders']).lines).toContainEqual(
+    expect.stringMatching(/accepted as orders$/),
+  );
+  expect(judge({ gaps: [{ ...shop, cause: 'error', problem: 'denied' }] }).message).toContain('--accept-loss shop,');
+  const report = joinedReports([{ ...intact, databases: [{ ...shop, kind: 'redis', tables: 1 }] }]);
+  const { lines } = judgeData({ report, names, accepted: { losses: [], locks: [] } });
+  expect(lines.map(({ subject }) => subject)).toEqual(['data', 'data']);
 });
 
 test('a lock of more than ten seconds fails until it is accepted as a lock', () => {

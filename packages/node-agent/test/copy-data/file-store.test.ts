@@ -134,6 +134,17 @@ test('the serving release excuses a deletion by deleting, and a replacement also
   expect(compare(files, release, { control }).losses).toEqual(['. deleted 1+1 b', '. overwritten 3+3 f,g,h']);
 });
 
+test('a file of whole pages is no database, and the journal of a deleted one is no loss of its own', () => {
+  const files = { image: 'x'.repeat(512), app: database, 'app-wal': 'log', plain: database, cut: `${database}x` };
+  const { losses, sqlite } = compare(files, (at) => {
+    for (const path of ['image', 'app', 'cut']) rmSync(at(path));
+    writeFileSync(at('plain'), database);
+    renameSync(at('app-wal'), at('image-wal'));
+    writeFileSync(at('app-journal'), 'x'.repeat(512));
+  });
+  expect([losses, sqlite.changed.toSorted()]).toEqual([['. deleted 2+0 cut,image'], ['app', 'plain']]);
+});
+
 test('the files of servers and of SQLite are left to the comparison of rows', () => {
   const files = {
     'pg/base/1': 'page',

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type Database, databasePairs, readingPlan, type Table } from '../../src/copy-data/rows/catalog.ts';
-import { plainValue } from '../../src/copy-data/rows/row-differences.ts';
+import { followsRename, plainValue } from '../../src/copy-data/rows/row-differences.ts';
 import { RowStore, type Side } from '../../src/copy-data/rows/row-store.ts';
 
 /** By table, a header and rows with spaces between their fields. `*` marks the key, `:` a type, and `-` is null. */
@@ -104,6 +104,21 @@ describe('with a primary key', () => {
     expect(renamed).toEqual(['t.a to c', 't.b to d']);
   });
 
+  test('a column or table that stays is not the successor of its twin', async () => {
+    expect(await compare({ t: ['*id a#1 b#2', '1 x x'] }, { t: ['*id b#1', '1 x'] })).toEqual(['t.a removed 1 of 1']);
+    const twins = { s: t, t };
+    expect(await compare(twins, { t })).toEqual(['s removed 3 of 3']);
+  });
+
+  test('the serving release excuses only the tables that were read again, each by its own rows', async () => {
+    using store = new RowStore(':memory:');
+    await load(store, 'before', { r: t, s: t, t });
+    store.compare([], []);
+    await load(store, 'control', { s: ['*id a b'], t });
+    store.excuse(['s', 't']);
+    expect(store.losses().map(({ count, table }) => `${table} ${count}`)).toEqual(['r 3', 's 0', 't 3']);
+  });
+
   test('the ID of a column shows its rename although rows are gone', async () => {
     expect(await compare({ t: ['*id a#2', '1 x', '2 y'] }, { t: ['*id b#2', '1 x'] })).toEqual([
       't deleted 1 of 2',
@@ -155,6 +170,10 @@ describe('without a primary key', () => {
     expect(await compare({ t }, { t: after })).toEqual(expected);
   });
 
+  test('a row that is gone counts as a row, although a column still has all its values', async () => {
+    expect(await compare({ t: ['a b', '1 x', '2 y'] }, { t: ['a b', '2 y'] })).toEqual(['t changed 1 of 2']);
+  });
+
   test('any change of a row by the serving release excuses its loss', async () => {
     const control = { t: ['a b', '1 x', '1 x', '2 -', '3 n'] };
     expect(await compare({ t }, { t: ['a b', '1 x', '1 x'] }, control)).toEqual(['t changed 1+1 of 4']);
@@ -166,6 +185,7 @@ test('a table counts only if the next marker follows it', async () => {
   const tables = ['a', 'b', 'c'].map((name) => tableOf(name, 'id'));
   for (const side of ['before', 'counted'] as const)
     expect(await store.load(side, tables, batches('a warning', 'T', 'v1', 'v2', 'T', 'v3'))).toEqual([2, null]);
+  expect(await store.load('counted', tables.slice(2), batches('T', 'v1', 'E'))).toEqual([1]);
   store.compare([], []);
   expect(store.losses().map(({ table }) => table)).toEqual(['a']);
   await expect(store.load('after', tables, batches('T', 'v1\tv2'))).rejects.toThrow('has 2 fields, expected 1');
@@ -183,11 +203,23 @@ test.each([
   expect(plainValue(value)).toBe(plain);
 });
 
+test.each([
+  ['shop_orderitem', 'shop_Line', 'Can add order item', 'Can add line', true],
+  ['shop_orderitem', 'shop_line', 'add_orderitem', 'add_line', true],
+  ['shop_orderitem', 'shop_line', 'add_orderitem', 'view_line', false],
+  ['shop_orderitem', 'shop_line', 'Ada Lovelace', 'adalovelace', false],
+  ['old_orders', 'orders', 'old town', 'town', false],
+  ['orders', 'orders_v', 'town', 'vtown', false],
+])('when %s becomes %s, "%s" may become "%s": %s', (from, to, earlier, later, follows) => {
+  expect(followsRename([[from, to]], `v${earlier}`, `v${later}`)).toBe(follows);
+});
+
 describe('the catalog decides what is read', () => {
   const database = (name: string, ...tables: readonly Table[]): Database => ({ name, tables });
   const earlier = database('shop', tableOf('t', 'a#1 b#2', 'one'), tableOf('s', 'a', 'two'));
   test.each<[string, Table, string]>([
     ['an added column', tableOf('t', 'a#1 b#2 c#3', 'one'), ' / '],
+    ['a rename over another table', tableOf('s', 'a#1 b#2', 'one'), 't / new'],
     ['renames', tableOf('u', 'a#1 c#2', 'one'), ' / '],
     ['a write', tableOf('t', 'a#1 b#2', 'other'), 't / t'],
     ['a dropped column', tableOf('t', 'a#1', 'one'), 't / t'],
@@ -200,6 +232,13 @@ describe('the catalog decides what is read', () => {
       database('shop', table, tableOf('s', 'a', 'two'), tableOf('new', 'a')),
     );
     expect([changed, wanted].map((all) => all.map(({ name }) => name).join()).join(' / ')).toBe(expected);
+  });
+
+  test('an untouched table is kept under its new name, and is not read for another', () => {
+    const moved = tableOf('u', 'a#1 b#2', 'one');
+    expect(readingPlan(earlier, database('shop', moved))).toEqual({
+      ...{ changed: [earlier.tables[1]], wanted: [], kept: [[earlier.tables[0], moved]] },
+    });
   });
 
   test('a table without a version is always read', () => {
@@ -216,6 +255,7 @@ describe('the catalog decides what is read', () => {
     expect(pairs(earlier, part)).toEqual(['empty empty 0', 'shop shop 2']);
     expect(pairs(part, earlier, twin)).toEqual(['empty empty 0', 'shop shop 2', 'shop twin 2']);
     expect(pairs(part, twin)).toEqual(['empty empty 0', 'shop twin 2']);
+    expect(pairs(twin)).toEqual(['empty empty 0', 'shop twin 2']);
     expect(pairs(part)).toEqual(['empty empty 0', 'shop part 1']);
     expect(pairs(database('other', tableOf('x', 'a')))).toEqual(['empty empty 0', 'shop shop 0']);
   });

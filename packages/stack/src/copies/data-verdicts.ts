@@ -27,7 +27,7 @@ function acceptanceOf(place: DataPlace, names: VolumeNames, accepted: readonly s
 function suggestedName(place: DataPlace, { names, report }: DataEvidence): string {
   const [narrowest = '', plain = ''] = acceptingNames(place, names);
   const isAlone = report.databases.filter(({ tables }) => tables > 0).length <= 1;
-  return place.table !== undefined && place.kind !== undefined && place.database && isAlone ? plain : narrowest;
+  return place.table !== undefined && place.database && isAlone ? plain : narrowest;
 }
 
 /** The losses that stop the release unless the serving release causes them too. */

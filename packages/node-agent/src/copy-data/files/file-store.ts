@@ -18,7 +18,7 @@ const examplesMax = 3;
 const journalSuffix = /-(?:wal|shm|journal)$/;
 
 /** An SQLite file consists of whole pages. */
-export const mayBeSqlite = (size: number): boolean => size > 0 && size % 512 === 0;
+export const mayBeSqlite = (size: number): boolean => size % 512 === 0;
 
 export class FileStore implements Disposable {
   readonly #store: DatabaseSync;
@@ -47,9 +47,9 @@ export class FileStore implements Disposable {
     const databases = new Set([...before, ...after]);
     const changed = new Set<string>();
     const isOfDatabase = (path: string, owners: ReadonlySet<string>): boolean => {
-      const owner = [path, path.replace(journalSuffix, '')].find((each) => owners.has(each));
-      if (owner !== undefined) changed.add(owner);
-      return owner !== undefined;
+      const owner = path.replace(journalSuffix, '');
+      if (owners.has(owner)) changed.add(owner);
+      return owners.has(owner);
     };
     const [earlier, add] = [new Set(before), this.#store.prepare('insert into added values (?, ?, null)')];
     for (const { path, size } of this.#rows('select * from after where path not in same'))

@@ -35,14 +35,28 @@ export function plainValue(value: unknown): string | null {
     .replace(/[ T]00:00:00$/, '');
 }
 
-/** A value that names a table is renamed with it, as Django does with the content type of a model. */
+/** The words of a table's name that its other name lacks, without separators. */
+function ownWords(name: string, other: string): string {
+  const shared = other.toLowerCase().split('_');
+  return name
+    .toLowerCase()
+    .split('_')
+    .filter((word) => !shared.includes(word))
+    .join('');
+}
+
+/** A value that names a table is renamed with it, as Django does with the content type and the permissions of a model. */
 export function followsRename(
   renames: readonly (readonly [string, string])[],
   earlier: unknown,
   later: unknown,
 ): boolean {
-  const [from, to] = [String(earlier).slice(1), String(later).slice(1)];
-  return later !== null && from !== '' && renames.some(([one, other]) => one.replace(from, () => to) === other);
+  const letters = (value: unknown): string => String(value).toLowerCase().replaceAll(/[ _]/g, '');
+  return renames.some(([one, other]) => {
+    const [from, to] = [ownWords(one, other), ownWords(other, one)];
+    const hasWords = from !== '' && to !== '' && letters(earlier).includes(from);
+    return hasWords && letters(earlier).replace(from, () => to) === letters(later);
+  });
 }
 
 function pairOf(before: StoredTable, index: number, after: StoredTable, laterIndex: number): ColumnPair {

@@ -66,7 +66,7 @@ export class RowStore implements Disposable {
           continue;
         }
         if (loading !== undefined) counts[counts.length - 1] = loading.end();
-        const next = line === 'T' ? tables[counts.length] : undefined;
+        const next = tables[counts.length];
         loading = next && this.#begin(side, next);
         if (next !== undefined) counts.push(null);
       }
