@@ -38,6 +38,7 @@ export const usedBy: Readonly<Record<Feature, readonly StoredUse[]>> = {
   targetOwners: [],
   dataComparisons: [],
   stackTimelines: [],
+  trafficWatches: [],
 };
 
 /** The features in use that a version lacks, each with the names of its objects. */

@@ -181,6 +181,7 @@ export {
 export { startServices, stopServices } from './services/stopped-services.ts';
 export type { TimelineEntry } from './timeline/timeline-entries.ts';
 export { readTimeline, type Timeline } from './timeline/timeline-reading.ts';
+export { watchTraffic } from './traffic/traffic-watch.ts';
 export { planUpdates, pullUpdates } from './updates/update-release.ts';
 export { havePassed, nextCheckMs, watchedImages, withServing } from './updates/update-rules.ts';
 export { type WatchStep, watchStep, withCheckResult } from './updates/update-steps.ts';

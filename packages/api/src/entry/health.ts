@@ -54,6 +54,7 @@ export {
   survivalPath,
 } from '../health/stack-survival.ts';
 export { inspectStandbys } from '../health/standby-health.ts';
+export { trafficProblem, trafficText, watchedRelease } from '../health/traffic-health.ts';
 export { problemTexts } from '../health/volume-problems.ts';
 export {
   type Consumer,

@@ -11,6 +11,7 @@ export {
   type RequestLogSettings,
   type RouteFailures,
 } from '../requests/node-requests.ts';
+export { maskedPath, pathGroup } from '../requests/path-groups.ts';
 export {
   addTotals,
   detached,

@@ -57,6 +57,7 @@ export {
   type ServiceStep,
   type StackReleaseStatus,
 } from '../berth/v1/stack-release-status.ts';
+export { type FailingPath, isWatching, type TrafficWatch } from '../berth/v1/traffic-watch.ts';
 export {
   type CommandPlace,
   hasParts,

@@ -32,6 +32,12 @@ const rows = {
     needs: 'both',
     earlier: 'harmless',
   },
+  trafficWatches: {
+    title: 'the watch of requests after a release',
+    since: '0.7.0',
+    needs: 'servers',
+    earlier: 'harmless',
+  },
   stackTimelines: { title: 'the timelines of stacks', since: '0.7.0', needs: 'servers', earlier: 'harmless' },
   dataComparisons: { title: 'copies of stacks', since: '0.7.0', needs: 'both', earlier: 'harmless' },
   privateValues: {

@@ -154,6 +154,14 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'The last deploy or rollback of a stack has failed.',
     'Deploy a correction, or run "berth stack rollback STACK -n {namespace}". To dismiss the problem, run "berth delete {object}".',
   ),
+  ReleaseFailing: critical(
+    'Requests that worked before the last deploy of a stack fail, and the cluster has not rolled it back.',
+    'Deploy a correction, or run "berth stack rollback STACK -n {namespace}". To dismiss the problem, run "berth delete {object}".',
+  ),
+  ReleaseWithdrawn: warning(
+    'The cluster has rolled back the last deploy of a stack, because requests that worked before it failed.',
+    'Run "berth stack requests STACK -n {namespace} --status 5xx", and deploy a correction. To dismiss the problem, run "berth delete {object}".',
+  ),
   ReleaseStalled: warning(
     'The migration of a deploy runs for longer than the timeout of its command, and other deploys wait for it.',
     'Run "berth stack logs STACK -n {namespace}". To stop the migration, run "berth stack cancel STACK -n {namespace}".',

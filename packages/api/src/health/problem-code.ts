@@ -28,6 +28,8 @@ export type ProblemCode =
   | 'RolloutStalled'
   | 'RolledBack'
   | 'ReleaseFailed'
+  | 'ReleaseFailing'
+  | 'ReleaseWithdrawn'
   | 'ReleaseStalled'
   | 'JobFailed'
   | 'ScheduleOverdue'

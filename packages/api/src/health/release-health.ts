@@ -2,11 +2,14 @@ import { currentRelease, type StackRelease } from '../berth/v1/stack-release.ts'
 import type { StackReleaseStatus } from '../berth/v1/stack-release-status.ts';
 import * as resources from '../resources.ts';
 import { type HealthProblem, healthProblem, type ListObjects } from './health-problem.ts';
+import { trafficProblem } from './traffic-health.ts';
 
 /** The problems of the current release of each stack. */
 export function releaseProblems(list: ListObjects): readonly HealthProblem[] {
   const stacks = Map.groupBy(list(resources.stackReleases), (each) => `${each.metadata.namespace}/${each.spec.stack}`);
-  return [...stacks.values()].flatMap((releases) => releaseProblem(currentRelease(releases)) ?? []);
+  return [...stacks.values()].flatMap((releases) =>
+    [releaseProblem(currentRelease(releases)) ?? [], trafficProblem(releases) ?? []].flat(),
+  );
 }
 
 /** `berth status`, notifications and `berth stack ps` all report this. */

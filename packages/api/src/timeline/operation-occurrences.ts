@@ -1,4 +1,5 @@
 // What releases, backups, moves, failovers and stops mean for a stack.
+
 import { isStopped } from '../annotation/stopped-workloads.ts';
 import { type Backup, isBackupFinished } from '../berth/v1/backup.ts';
 import type { Restore } from '../berth/v1/restore.ts';
@@ -7,6 +8,7 @@ import { isReleaseFinished, type StackRelease } from '../berth/v1/stack-release.
 import { type ActiveReleasePhase, releaseActivities } from '../berth/v1/stack-release-status.ts';
 import type { PersistentVolume } from '../core/v1/persistent-volume.ts';
 import { releaseTitle } from '../health/release-health.ts';
+import { trafficText } from '../health/traffic-health.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import { departuresOf } from '../storage/v1/volume-departures.ts';
 import { formatTime } from '../text/time.ts';
@@ -33,7 +35,11 @@ export function releaseOccurrence(release: StackRelease): Occurrence | undefined
 
 export function releaseOccurrences(before: StackRelease, after: StackRelease): readonly Occurrence[] {
   const ended = isReleaseFinished(after) && !isReleaseFinished(before) ? releaseOccurrence(after) : undefined;
-  return ended === undefined ? [] : [ended];
+  const { traffic } = after.status ?? {};
+  const isNews = traffic?.state !== before.status?.traffic?.state;
+  if (!isNews || (traffic?.state !== 'Withdrawn' && traffic?.state !== 'Failing')) return ended ? [ended] : [];
+  // More users may read Events than the paths of the request log.
+  return [{ reason: 'ReleaseFailed', text: `${releaseTitle(after)} ${trafficText({ ...traffic, paths: [] })}` }];
 }
 
 export function backupOccurrences(before: Backup, after: Backup): readonly Occurrence[] {

@@ -1,6 +1,6 @@
 import { restoreCommandOf } from '@berth/api/backup';
-import { withLastLine } from '@berth/api/health';
-import type { ReleaseEnd } from '@berth/api/stack';
+import { trafficText, withLastLine } from '@berth/api/health';
+import type { ReleaseEnd, StackReleaseStatus } from '@berth/api/stack';
 import { type Release, snapshotSets, stackReleases, withSharedReads } from '@berth/stack';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { missingBackupLines } from './backup-warning.ts';
@@ -61,8 +61,23 @@ export async function reportRelease(
     terminal.error(
       `The release waits for the end of ${running.map(({ name }) => name).join(', ')}. If a service is meant to keep running, give it \`restart: always\`, and deploy again`,
     );
+  reportTraffic(context, status);
   for (const line of unprotected) terminal.error(line);
   return code;
+}
+
+function reportTraffic(context: StackContext, { release, traffic }: StackReleaseStatus): void {
+  if (traffic === undefined) return;
+  const { earlierRelease, obstacle, state } = traffic;
+  const reaction =
+    obstacle === undefined
+      ? `returns to release ${earlierRelease}`
+      : `notifies you, but does not return to release ${earlierRelease}, because ${obstacle}`;
+  context.terminal.line(
+    state === 'Watching'
+      ? `The cluster watches the site's requests for ten minutes, and this command does not wait for that. If paths that worked now fail, it ${reaction}. "${stackCommandLine('history', context)}" shows the result`
+      : `Release ${release} ${trafficText(traffic)}`,
+  );
 }
 
 /** After a deploy or rollback that has ended with this exit code, prints the way back if there is a need for one. */
@@ -76,7 +91,7 @@ export async function suggestRollbacks(context: StackContext, code: number): Pro
 export function rollbackAdvice(context: StackContext, code: number, releases: readonly Release[]): readonly string[] {
   const { namespace, stack } = context;
   const last = releases.at(-1);
-  const served = releases.slice(0, -1).findLast(({ result }) => result === 'served');
+  const served = releases.slice(0, -1).findLast(({ isWithdrawn, result }) => result === 'served' && !isWithdrawn);
   // Without an earlier release that has served, a rollback would return to code that has failed.
   if (last === undefined || served === undefined) return [];
   const lines: string[] = [];

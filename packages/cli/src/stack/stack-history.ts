@@ -1,3 +1,4 @@
+import { trafficText, watchedRelease } from '@berth/api/health';
 import { hasVerdict } from '@berth/api/stack';
 import {
   liveServices,
@@ -55,6 +56,7 @@ export async function showHistory(context: StackContext, { output }: OutputFlags
   if (output !== 'json' && moves.length > 0)
     for (const line of ['', ...formatTable(moveRows(moves))]) terminal.line(line);
   if (output !== 'json') await explainFailure(context, releases);
+  if (output !== 'json') await explainTraffic(context);
   const last = copies.findLast((each) => (each.spec.purpose ?? 'Rehearsal') === 'Rehearsal' && hasVerdict(each));
   const { finishedAt = '', message, phase } = last?.status ?? {};
   if (last !== undefined && phase !== 'Passed' && finishedAt > (releases.at(-1)?.time ?? ''))
@@ -72,4 +74,10 @@ async function explainFailure(context: StackContext, releases: readonly Release[
   const [cause, serving] = [releaseFailure(newest, operations), servingRelease(releases, live)];
   if (cause !== undefined) context.terminal.error(plainText(`Release ${newest.number} has failed: ${cause}.`));
   if (serving !== undefined) context.terminal.error(`Release ${serving.number} is running.`);
+}
+
+async function explainTraffic(context: StackContext): Promise<void> {
+  const { release, traffic } = watchedRelease((await releaseObjects(context)) ?? [])?.status ?? {};
+  const remedy = traffic?.command === undefined ? '' : ` To return, run "${traffic.command}".`;
+  if (traffic !== undefined) context.terminal.error(plainText(`Release ${release} ${trafficText(traffic)}.${remedy}`));
 }

@@ -1,6 +1,6 @@
 import { formatAge, podSummary, resources, type Service } from '@berth/api';
 import { noneIfForbidden } from '@berth/api/basics';
-import { overdueSchedule, type ProblemCode, releaseProblem, stackRemedyOf } from '@berth/api/health';
+import { overdueSchedule, type ProblemCode, releaseProblem, stackRemedyOf, trafficProblem } from '@berth/api/health';
 import { copyDataExpiryMs, copyNamespace, currentRelease, isReleaseFinished } from '@berth/api/stack';
 import { pathOf } from '@berth/client/basics';
 import { serviceLabel, stackLabel, templateOf, type Workload } from '@berth/compose';
@@ -105,11 +105,11 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
   if (output === 'json') printJson(terminal, { items, survival: await asked });
   else for (const line of serviceTables(items, world.clock.wallMs())) terminal.line(line);
   const release = currentRelease(releases);
-  const problem = releaseProblem(release);
   const isActive = release !== undefined && !isReleaseFinished(release);
   if (isActive && output !== 'json')
     terminal.error(`${activityOf(release)}; "${stackCommandLine('watch', context)}" follows it`);
-  if (problem !== undefined) terminal.error(`Warning: ${problem.message}. ${problem.action}`);
+  for (const problem of [releaseProblem(release), trafficProblem(releases)])
+    if (problem !== undefined) terminal.error(`Warning: ${problem.message}. ${problem.action}`);
   const notes = await restoreNotes(context, [...services.values()], { isActive });
   if (notes.length > 0)
     await showingPresentVolumes(context, context.namespace, async (shown) => {

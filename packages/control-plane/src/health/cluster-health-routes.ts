@@ -72,12 +72,16 @@ async function authorizedObjects(
   // The model reads namespaces only to leave out the copies of stacks.
   const allowed = new Map([...decisions, [resources.namespaces.resource, true] as const]);
   const listed: ListObjects = (kind) => (allowed.get(kind.resource) ? cache.of(kind).list(scopeOf(kind)) : []);
-  // The last line of a migration is part of its log.
+  // The last line of a migration is part of its log, and the failing paths are part of the request log.
   const releases = await Promise.all(
     listed(resources.stackReleases).map(async (release) => {
-      const { lastLine, ...status } = release.status ?? {};
-      const isShown = lastLine === undefined || (await mayReadLogs(authorize, requester, release.metadata.namespace));
-      return isShown ? release : { ...release, status };
+      const { lastLine, traffic, ...status } = release.status ?? {};
+      const isShown =
+        (lastLine ?? traffic?.paths) === undefined ||
+        (await mayReadLogs(authorize, requester, release.metadata.namespace));
+      return isShown
+        ? release
+        : { ...release, status: { ...status, ...(traffic && { traffic: { ...traffic, paths: [] } }) } };
     }),
   );
   return {

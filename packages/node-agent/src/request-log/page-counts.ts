@@ -1,7 +1,6 @@
-import { detached, type UsualPage } from '@berth/api/requests';
+import { detached, maskedPath, pathGroup, type UsualPage } from '@berth/api/requests';
 import type { LoggedRequest } from '@berth/proxy';
 import { hashText } from '@berth/world';
-import { maskedPath, pathGroup } from './path-groups.ts';
 
 /** A site keeps this many hosts, and each host this many paths. Those with the least weight leave first. */
 const hostsMax = 20;

@@ -1,7 +1,7 @@
 // The lines of a segment. They are JSON with a fixed order of fields and no escapes, which one expression can read.
 import type { RequestRecord } from '@berth/api/requests';
+import { maskedPath } from '@berth/api/requests';
 import type { LoggedRequest } from '@berth/proxy';
-import { maskedPath } from './path-groups.ts';
 
 let second = { startMs: Number.NaN, text: '' };
 

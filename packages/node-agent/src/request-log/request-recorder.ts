@@ -1,13 +1,12 @@
 import { existsSync, fstatSync, readSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ipNumberText, parseNetwork } from '@berth/api';
-import { detached, type RouteFailures } from '@berth/api/requests';
+import { detached, maskedPath, type RouteFailures } from '@berth/api/requests';
 import { type LoggedRequest, parseRequestLine } from '@berth/proxy';
 import { type Clock, writeFileAtomicallySync } from '@berth/world';
 import type { DiskSpace } from '../node/host-facts.ts';
 import { LineLosses, type StoredLosses } from './line-losses.ts';
 import { logBudgetBytes } from './log-space.ts';
-import { maskedPath } from './path-groups.ts';
 import { RecentFailures, routeKey } from './recent-failures.ts';
 import { type OwnerTable, type RequestOwner, RequestOwners, type StoredOwners } from './request-owners.ts';
 import { spoolBytesMax } from './request-spool.ts';

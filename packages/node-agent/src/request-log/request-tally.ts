@@ -2,13 +2,13 @@ import {
   detached,
   latencyBucket,
   type NodeAnswer,
+  pathGroup,
   pathRank,
   type RequestRecord,
   type RequestTotals,
   statusClass,
   TotalsTable,
 } from '@berth/api/requests';
-import { pathGroup } from './path-groups.ts';
 
 export type CountedRequest = Pick<RequestRecord, 'bytes' | 'host' | 'latencyMs' | 'method' | 'path' | 'status'> & {
   readonly reason?: string | undefined;

@@ -1,6 +1,14 @@
 import { appendFileSync, globSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { figuresOf, type LoggedRelease, type NodeQuestion, requestsOf, type TotalsByKey } from '@berth/api/requests';
+import {
+  figuresOf,
+  type LoggedRelease,
+  maskedPath,
+  type NodeQuestion,
+  pathGroup,
+  requestsOf,
+  type TotalsByKey,
+} from '@berth/api/requests';
 import { describe, expect, test } from 'vitest';
 import {
   loggedNamespace,
@@ -9,7 +17,6 @@ import {
   type SentRequest,
 } from '../../../../test/support/node-agent/recording-node.ts';
 import { logBudgetBytes } from '../../src/request-log/log-space.ts';
-import { maskedPath, pathGroup } from '../../src/request-log/path-groups.ts';
 import { readRecords } from '../../src/request-log/record-lines.ts';
 import { answerQuestion } from '../../src/request-log/request-answers.ts';
 import { RequestRecorder } from '../../src/request-log/request-recorder.ts';

@@ -25,7 +25,9 @@ export async function stackReleases(
   const wanted = workloadsOf(newest).map((workload) => ({ workload }));
   const settled = observed(newest, await liveServices(context, wanted), stored);
   if (!dryRun && !deepEqual(settled, newest)) await updateRecord(context, settled).catch(noneIfForbidden);
-  return [...stored.slice(0, -1).map(superseded), settled];
+  const marked = (release: Release): Release =>
+    stored.some(({ withdraws }) => withdraws === release.number) ? { ...release, isWithdrawn: true } : release;
+  return [...stored.slice(0, -1).map(superseded).map(marked), settled];
 }
 
 function superseded(release: Release): Release {
@@ -65,6 +67,7 @@ export function releaseCells({
   images,
   imageUpdates,
   importInto,
+  isWithdrawn,
   number,
   refillOf,
   restoreOf,
@@ -72,18 +75,19 @@ export function releaseCells({
   rollbackOf,
   time,
   user,
+  withdraws,
 }: ReleaseSummary): Readonly<Record<'release' | 'result' | 'time' | 'user' | 'commit' | 'images', string>> {
   const source = [
     restoreOf && `restore of ${restoreOf}`,
     importInto && `import into ${importInto}`,
     refillOf && `refill from ${refillOf.replace(/.*\//, '')}`,
     imageUpdates && `update of ${imageUpdates.map((each) => withDigest(each, undefined)).join(', ')}`,
-    rollbackOf && `rollback to ${rollbackOf}`,
+    rollbackOf && `${withdraws ? 'automatic ' : ''}rollback to ${rollbackOf}`,
   ].find(Boolean);
   const origin = time === undefined ? ' (found running)' : source ? ` (${source})` : '';
   return {
     release: `${number}${origin}`,
-    result,
+    result: isWithdrawn ? 'withdrawn' : result,
     time: time ?? '-',
     user: user ?? '-',
     commit: commit?.replace(/(?<=^[\da-f]{8})[\da-f]+/, '') ?? '-',

@@ -9,14 +9,15 @@ import { contains, isDeployed, workloadsOf } from './release-results.ts';
 
 type LiveServices = ReadonlyMap<string, LiveService>;
 
-/** The releases that have served and differ from the deployed one. All lists have the oldest first. */
+/** The releases that have served, were not withdrawn, and differ from the deployed one. All lists have the oldest first. */
 export function rollbackTargets(releases: readonly Release[], live: LiveServices): readonly Release[] {
   const served = releases.filter(({ result }) => result === 'served');
   // A restore from a backup may have brought an earlier release back.
   const deployed = releases.at(-1) === served.at(-1) ? served.findLast((each) => isDeployed(each, live)) : undefined;
   const originOf = (each?: Release) => each?.rollbackOf ?? each?.number;
   return served.filter(
-    (each) => originOf(each) !== originOf(deployed) && !isSameContent(each.content, deployed?.content),
+    (each) =>
+      !each.isWithdrawn && originOf(each) !== originOf(deployed) && !isSameContent(each.content, deployed?.content),
   );
 }
 

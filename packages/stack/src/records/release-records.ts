@@ -32,6 +32,8 @@ export interface ReleaseDetails {
   readonly rehearsal?: { readonly copy: string; readonly rollback?: 'works' | 'fails' } | undefined;
   /** The backup whose data the release has restored. */
   readonly restoreOf?: string | undefined;
+  /** The release that the cluster has withdrawn with this rollback, because its requests failed. */
+  readonly withdraws?: number | undefined;
   /** The volume into which the release has imported data. */
   readonly importInto?: string | undefined;
   /** The stack whose prepared data the release has taken, as `NAMESPACE/NAME`. */
@@ -58,6 +60,8 @@ export interface ReleaseSummary extends ReleaseDetails, RememberedAcceptances {
   readonly result: 'pending' | 'served' | 'failed' | 'superseded';
   /** The server refused one of its objects, or a host gave only errors, so it has failed even if its workloads serve. */
   readonly isIncomplete?: true;
+  /** A later release `withdraws` it. `stackReleases` sets this. */
+  readonly isWithdrawn?: true;
   /** The UID of the StackRelease that alone decides its result. A success removes it. */
   readonly operation?: string | undefined;
   /** If it has not succeeded: the hosts and paths that had to answer, which the next release must bring back. */

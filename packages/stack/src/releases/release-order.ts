@@ -1,4 +1,5 @@
 // The pure decisions about releases: which one of a stack runs, and which phase follows.
+import { watchedRelease } from '@berth/api/health';
 import {
   currentRelease,
   isReleaseFinished,
@@ -33,11 +34,12 @@ export function releaseOrder<T extends StackRelease>(releases: readonly T[]): Re
   };
   const waiting = all.filter(({ status }) => status?.phase === undefined);
   const next = waiting.find(isUpToDate);
+  const needed = [currentRelease(all), watchedRelease(all)];
   return {
     running: active ?? next,
     isReplaced: active !== undefined && next !== undefined,
     outdated: waiting.filter((each) => each !== next),
-    expired: all.slice(0, -keptReleases).filter((each) => isReleaseFinished(each) && each !== currentRelease(all)),
+    expired: all.slice(0, -keptReleases).filter((each) => isReleaseFinished(each) && !needed.includes(each)),
   };
 }
 

@@ -1,4 +1,5 @@
 // Carries a release out. A new leader repeats the phase in the status, so each phase must be safe to repeat.
+
 import { formatTime, unreachable } from '@berth/api';
 import { restoreCommandOf } from '@berth/api/backup';
 import { type ActiveReleasePhase, isReleaseFinished, type StackReleaseStatus } from '@berth/api/stack';
@@ -24,6 +25,7 @@ import { withReverted } from './safe-reverts.ts';
 import { completeDeploy } from './stack-completion.ts';
 import { deleteSnapshots, forgetDeletedSnapshots, takeSnapshots } from './stack-snapshots.ts';
 import { deferredObjects, patchWorkload, withReleasedExternals, writeObjects } from './stack-writes.ts';
+import { beginWatch } from './traffic-start.ts';
 
 const steps: Readonly<Record<ActiveReleasePhase, (run: ReleaseRun) => Promise<StatusChange>>> = {
   Preparing: prepare,
@@ -62,6 +64,8 @@ export async function carryOut(
     const now = formatTime(ports.world.clock.wallMs());
     const isEnd = isReleaseFinished({ status: { phase: next } });
     if (isEnd) await conclude(run, phase);
+    if (next === 'Succeeded')
+      run.change({ traffic: await beginWatch(run).catch((error: Error) => unwatched(run, error)) });
     await run.save({
       ...ofOnePhase,
       phase: next,
@@ -87,6 +91,10 @@ async function beginning({ context, ports, request, status }: ReleaseRun): Promi
   if (refusal === undefined) return { phase: nextPhase(request, status) };
   const error = refusal.slice(0, messageLengthMax);
   return { phase: 'Failed', error, message: error, finishedAt };
+}
+
+function unwatched({ context }: ReleaseRun, { message }: Error): undefined {
+  context.terminal.error(`Warning: the cluster cannot watch the requests of this release: ${message}`);
 }
 
 function failureOf({ context: { namespace, stack }, status }: ReleaseRun, cause: unknown): StatusChange {

@@ -52,7 +52,7 @@ export function revertObstacles(
   return new Map(candidates.map((each) => [each, obstacleOf(each)]));
 }
 
-function dataObstacle(
+export function dataObstacle(
   request: ReleaseRequest,
   { workload }: StackService,
   live: ReadonlyMap<string, LiveService>,

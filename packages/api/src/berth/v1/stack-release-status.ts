@@ -13,6 +13,7 @@ import {
 } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { type TrafficWatch, trafficWatch } from './traffic-watch.ts';
 
 /** What a release does in each phase before its end. */
 export const releaseActivities = {
@@ -88,6 +89,7 @@ export interface StackReleaseStatus {
   readonly deferred?: boolean;
   readonly rolloutStartedAt?: string;
   readonly finishedAt?: string;
+  readonly traffic?: TrafficWatch;
 }
 
 const logSource: Message<LogSource> = message({
@@ -154,6 +156,7 @@ export const stackReleaseStatus: Message<StackReleaseStatus> = message({
     reverted: texts(16, 'The services that return to their last version.', atomicList),
     rolloutStartedAt: time(17, 'When all objects had been written.'),
     finishedAt: time(18, 'When the release ended.'),
+    traffic: nested(28, 'The watch of its requests, which continues after a success.', trafficWatch),
     deferred: flag(19, 'Removals or other changes wait for the rollout of a release that nobody follows.'),
     unjudgedServices: texts(20, 'The services whose hosts may give errors, such as a maintenance page.', atomicList),
     pageHosts: texts(21, 'The judged hosts that led to a page, so that the status 404 is an error too.', atomicList),
