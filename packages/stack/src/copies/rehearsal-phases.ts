@@ -28,6 +28,7 @@ import { changedServices, isUnobservable, untilListening, workerWatchMs } from '
 import { databaseOutage } from './database-outages.ts';
 import { isBroken, pageLines, pagesOf, type WorkingPages, workingPages } from './page-checks.ts';
 import { listed } from './report-words.ts';
+import { triedShareLines } from './tried-share.ts';
 import {
   controlVerdict,
   inconclusive,
@@ -200,6 +201,7 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
     lines: [
       ...lines,
       ...pageLines(found.answers, working, routes),
+      ...(await triedShareLines(run.source, found.answers)),
       ...found.late,
       ...omissionLines(rehearsal, workers),
     ],
