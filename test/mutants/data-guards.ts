@@ -50,6 +50,11 @@ export const dataGuards: readonly GuardGroup[] = [
     tests: ['control-plane/test/guards/claim-records.test.ts'],
   },
   {
+    name: 'requests that withdraw a release',
+    code: { 'stack/src/traffic/traffic-verdict.ts': {}, 'stack/src/traffic/outside-faults.ts': {} },
+    tests: ['stack/test/traffic-verdict.test.ts', 'stack/test/outside-faults.test.ts'],
+  },
+  {
     name: 'stated losses',
     code: { 'api/src/text/write-loss.ts': {} },
     tests: ['api/test/write-loss.test.ts'],

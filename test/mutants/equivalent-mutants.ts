@@ -3,6 +3,9 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'stack/src/releases/safe-reverts.ts': {
     "revertObstacles: service.workload.kind !== 'CronJob' -> true": 'Narrows the type.',
   },
+  'stack/src/traffic/traffic-verdict.ts': {
+    'hasRisen: chanceOf(before, { errors, successes }) < rise.chanceMax -> <=': 'The chance is a rounded sum.',
+  },
   'registry/src/admission/namespace-seal.ts': {
     'sealMarks: stored.length === 0 -> false': 'Saves a copy: empty annotations are not stored.',
     'sealedContents: obstacleOf(draft, request, []) === undefined -> false': 'Saves the read of the namespace.',

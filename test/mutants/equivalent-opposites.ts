@@ -4,6 +4,9 @@ const anyCause = 'Changes only which of several causes the message names.';
 
 /** Like `equivalentMutants`, for the mutants that exchange opposites. */
 export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'stack/src/traffic/traffic-verdict.ts': {
+    'sharedAddress: [...visitors].find -> findLast': 'Only one visitor can have more than half of the requests.',
+  },
   'stack/src/releases/safe-reverts.ts': {
     'revertObstacles: usedServices(plan, service).find -> findLast':
       'Any of them is a reason; only the message differs.',

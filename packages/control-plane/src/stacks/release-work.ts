@@ -41,6 +41,7 @@ const orphanMs = 600_000;
 export const codec: Codec = {
   compress: async (text) => gzipSync(text),
   decompress: async (bytes) => gunzipSync(bytes, { maxOutputLength: requestBytesMax }).toString(),
+  sha256: (bytes) => hash('sha256', bytes),
 };
 
 function ordersOf(releases: readonly Stored<StackRelease>[]) {

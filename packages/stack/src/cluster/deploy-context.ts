@@ -26,6 +26,8 @@ export function printDetail({ terminal }: Pick<DeployContext, 'terminal'>, text:
 export interface Codec {
   compress(text: string): Promise<Uint8Array>;
   decompress(bytes: Uint8Array): Promise<string>;
+  /** In hexadecimal. Default: that of the platform. */
+  sha256?(bytes: Uint8Array): string;
 }
 
 /** A stack as its files alone describe it. */

@@ -49,11 +49,13 @@ export function triedShareLine(paths: readonly Counts[], visits: readonly Visit[
   if (total === 0) return unknown('the request log has none of the last day');
   const untried = rows.filter(({ name }) => !tried.has(name)).sort((one, other) => other.count - one.count);
   const percent = (count: number): string => `${Math.floor((100 * count) / total) || (count > 0 ? '<1' : 0)} %`;
-  const text = `the paths of ${percent(total - countOf(untried))} of the last day's ${counted(total, 'request')} were tried, without a login`;
-  if (untried.length === 0) return { subject: 'pages', result: 'passed', text };
+  const recent = `the last day's ${counted(total, 'request')}`;
+  if (untried.length === 0)
+    return { subject: 'pages', result: 'passed', text: `the paths of all of ${recent} were tried, without a login` };
   const named = untried.slice(0, namedMax).map(({ count, name }) => `${name} (${percent(count)})`);
   const more = untried.length > namedMax ? ` and ${untried.length - namedMax} more` : '';
-  return { subject: 'pages', result: 'unchecked', text: `${text}; not tried: ${named.join(', ')}${more}` };
+  const tries = `the rehearsal has tried the paths of ${percent(total - countOf(untried))} of ${recent}, without a login`;
+  return { subject: 'pages', result: 'unchecked', text: `${named.join(', ')}${more}; ${tries}` };
 }
 
 const groupOf = (path: string): string => pathGroup(path.replace(/\?.*/, ''));

@@ -190,17 +190,16 @@ export async function submitRelease(
 
 /** A string says why the plan is too large. */
 export async function planSecretsOf(
-  { stack }: DeployContext,
+  { codec = streamCodec, stack }: DeployContext,
   text: string,
 ): Promise<{ readonly secrets: readonly Secret[]; readonly sha256: string } | string> {
-  const bytes = await streamCodec.compress(text);
+  const bytes = await codec.compress(text);
   const count = Math.ceil(bytes.length / chunkBytes);
   const size = new Blob([text]).size;
   if (size > requestBytesMax || count > planSecretsMax)
     return `the deployed and the new objects of the stack have ${size} bytes, and ${bytes.length} when compressed; expected at most ${requestBytesMax} and ${planSecretsMax * chunkBytes}`;
   // biome-ignore lint/style/noRestrictedGlobals: a digest needs no randomness.
-  const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', bytes.slice()));
-  const sha256 = digest.toHex();
+  const sha256 = codec.sha256?.(bytes) ?? new Uint8Array(await crypto.subtle.digest('SHA-256', bytes.slice())).toHex();
   const secrets = Array.from(
     { length: count },
     (_, index): Secret => ({

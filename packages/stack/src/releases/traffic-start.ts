@@ -1,10 +1,10 @@
 // Decides at the end of a release whether its requests are watched, and whether errors may withdraw it.
-import { deepEqual } from '@berth/api';
+import { deepEqual, type Service } from '@berth/api';
 import { ApiFailure } from '@berth/api/basics';
 import { type RequestList, requestsPath } from '@berth/api/requests';
 import type { TrafficWatch } from '@berth/api/stack';
 import { serversLack } from '@berth/client';
-import { isIdle, type StackService, templateOf } from '@berth/compose';
+import { isIdle, type StackService, serviceLabel, templateOf } from '@berth/compose';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import { isRolledOut } from '../cluster/service-state.ts';
 import { type LiveService, liveServices } from '../cluster/stack-view.ts';
@@ -45,7 +45,18 @@ export async function beginWatch({ context, request, status }: ReleaseRun): Prom
   const keptServices = [...plan.live]
     .flatMap(([name, service]) => (isRolledOut(service) && !startedServices.includes(name) ? name : []))
     .filter(lasts);
-  return { ...traffic, state: 'Watching', startedServices, keptServices, ...(obstacle && { obstacle }) };
+  const unjudgedBackends = plan.shared
+    .filter((each): each is Service => each.kind === 'Service')
+    .filter(({ spec }) => status.unjudgedServices?.includes(spec.selector?.[serviceLabel] ?? ''))
+    .map(({ metadata }) => metadata.name ?? '');
+  return {
+    ...traffic,
+    state: 'Watching',
+    startedServices,
+    keptServices,
+    unjudgedBackends,
+    ...(obstacle && { obstacle }),
+  };
 }
 
 /** Undefined for a cluster without proxies of its own, such as a modelled one. */

@@ -28,8 +28,8 @@ export function outsideFault(
     const isStarted = startedServices.includes(name);
     if (!isStarted && !keptServices.includes(name)) return [];
     if (isStoppedService(workload)) return { text: `${name} was stopped`, untilMs: Infinity };
-    const lost = lostNodes.find((node) => pods.some(({ spec }) => spec.nodeName === node));
-    if (lost !== undefined) return { text: `the server ${lost} of ${name} was unreachable`, untilMs: Infinity };
+    if (pods.some(({ spec }) => lostNodes.includes(spec.nodeName ?? '')))
+      return { text: `a server of ${name} was unreachable`, untilMs: Infinity };
     const sleeps = pods.length === 0 && autoscaler !== undefined;
     if (sleeps || (isStarted && pods.some((pod) => isUntouched(pod, sinceMs)))) return [];
     const text = isStarted ? `${name} was restarted or moved` : `${name}, which the release has not changed, was down`;

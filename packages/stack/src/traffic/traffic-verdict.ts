@@ -17,8 +17,8 @@ export interface Period {
 
 export interface TrafficEvidence {
   readonly release: number;
-  /** The services whose errors are intended, as those of a maintenance page. */
-  readonly unjudgedServices: readonly string[];
+  /** The Services whose errors are intended, as those of a maintenance page. */
+  readonly unjudgedBackends: readonly string[];
   /** Adjacent periods before the release, the latest first. */
   readonly before: readonly Period[];
   readonly after: readonly PathCounts[];
@@ -86,11 +86,11 @@ export function judgeTraffic(evidence: TrafficEvidence): TrafficVerdict {
   };
 }
 
-function comparisons({ after, before, errors, release, unjudgedServices }: TrafficEvidence): readonly Comparison[] {
+function comparisons({ after, before, errors, release, unjudgedBackends }: TrafficEvidence): readonly Comparison[] {
   const periods = before.map(({ paths }) => new Map(paths.map((each) => [requestOf(each), each])));
   const records = Map.groupBy(errors, (each) => requestOf({ ...each, path: pathGroup(each.path) }));
   const isOfRelease = ({ reason, release: own, service = '' }: ErrorRecord): boolean =>
-    own === release && (reason === undefined || replicaReasons.includes(reason)) && !unjudgedServices.includes(service);
+    own === release && (reason === undefined || replicaReasons.includes(reason)) && !unjudgedBackends.includes(service);
   // The row without a method is the sum of the paths that are not listed.
   return after
     .filter(({ method }) => method !== '')

@@ -101,10 +101,11 @@ class WatchRun extends StatusRun<TrafficWatch, TrafficPorts> {
       this.#judgedMs = untilMs;
       return {};
     }
-    const { release = 0, unjudgedServices = [] } = this.#release.status ?? {};
+    const { release = 0 } = this.#release.status ?? {};
+    const { unjudgedBackends = [] } = this.status;
     const judged = async (sinceMs: number) => {
       const reading = await this.#log.read({ sinceMs, untilMs });
-      return { ...reading, ...judgeTraffic({ ...reading, release, unjudgedServices }) };
+      return { ...reading, ...judgeTraffic({ ...reading, release, unjudgedBackends }) };
     };
     const whole = await judged(startMs);
     const fault = whole.failing.length > 0 ? await this.#outsideFault(whole.unreachableNodes) : undefined;

@@ -20,6 +20,7 @@ export interface TrafficWatch {
   readonly changedAt: string;
   readonly startedServices?: readonly string[];
   readonly keptServices?: readonly string[];
+  readonly unjudgedBackends?: readonly string[];
   readonly obstacle?: string;
   readonly message?: string;
   readonly paths?: readonly FailingPath[];
@@ -49,6 +50,7 @@ export const trafficWatch: Message<TrafficWatch> = message({
     changedAt: required(time(3, 'When the release made its first change.')),
     startedServices: texts(4, 'The workloads whose replicas the release has started.', atomicList),
     keptServices: texts(5, 'The other workloads that were ready before the release.', atomicList),
+    unjudgedBackends: texts(12, 'The Services whose errors are intended, as those of a maintenance page.', atomicList),
     obstacle: text(6, 'Why the stack does not return to the earlier release by itself.'),
     message: text(7, 'What was compared, or why the release was not judged.'),
     paths: list(
