@@ -52,6 +52,13 @@ test('finished releases expire, except the newest five and the one that describe
   expect(orderOf(active, release(2, 'Failed'), release(3, 'Succeeded'), ...outdated).expired).toEqual([2]);
 });
 
+test('a release whose requests are watched outlasts deploys that change nothing', () => {
+  const traffic = { state: 'Watching', earlierRelease: 1, changedAt: '' } as const;
+  const watched: StackRelease = { ...release(2), status: { phase: 'Succeeded', release: 2, traffic } };
+  const repeated = [3, 4, 5, 6, 7].map((sequence) => release(sequence, 'Succeeded'));
+  expect(orderOf(release(1, 'Succeeded'), watched, ...repeated).expired).toEqual([1]);
+});
+
 const [judgedHosts, reverted] = [['shop.test'], ['web']];
 
 test.each<[object, ReleasePhase, ReleasePhase?]>([
