@@ -217,10 +217,8 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'gapFinding: gapTexts([gap], names)[0] -> last': oneElement,
     'tableLines: own[0] -> last': 'All tables of a group have the same database.',
   },
-  'stack/src/copies/verdicts.ts': {
-    'uncountedVerdict: after.find -> findLast': anyCause,
-  },
   'stack/src/updates/update-rules.ts': {
+    'contentsOf: contents.find -> findLast': oneElement,
     'withServing: images.find -> findLast': oneElement,
     'withCheck: updates.find -> findLast': oneElement,
   },

@@ -60,7 +60,7 @@ function openNode() {
   const restart = (more: Partial<EngineImageProviderOptions>) => {
     images = new EngineImageProvider({ ...options, ...more });
   };
-  const inspect = (name: string, pull: 'missing' | 'never', ...secrets: readonly string[]) => {
+  const inspect = (name: string, pull: 'missing' | 'never' | 'resolve', ...secrets: readonly string[]) => {
     const pullSecrets = secrets.map((secret) => config.get('Secret', 'default', secret)?.data ?? {});
     return images.provide(
       { name, pull, pullSecrets },
@@ -116,6 +116,19 @@ test('a failed pull does not affect the next one', async () => {
     'ErrImagePull',
     'ready',
   ]);
+});
+
+test('a public image is found and pulled although the registry refuses an expired login', async () => {
+  const { engine, ensure, inspect } = openNode();
+  engine.users = ['nobody'];
+  expect(await ensure('there', 'Always', 'ann')).toBe('ready');
+  expect(engine.pulledAs).toEqual(['ann', 'nobody']);
+  const resolveImage = async (_name: string, credentials: RegistryCredentials | undefined) => {
+    if (credentials !== undefined) throw new EngineError('registry', 'the token has expired');
+    return digest;
+  };
+  Object.assign(engine, { resolveImage });
+  expect((await inspect('there', 'resolve', 'ann'))?.names).toEqual([`there@${digest}`]);
 });
 
 test('secrets are tried in order until the registry accepts one', async () => {
