@@ -1,8 +1,10 @@
 // Each condition under which a copy fails, waits or gives no verdict.
-import { type Pod, resources, type Stored } from '@berth/api';
+import { type JsonRequest, type Pod, resources, type Stored } from '@berth/api';
 import { joinedReports } from '@berth/api/databases';
 import { describe, expect, test } from 'vitest';
+import { ServerUnreachable } from '../../packages/cli/src/client/api-client.ts';
 import type { DeployOptions } from '../../packages/cli/src/stack/deploy.ts';
+import { reportOutage, reportUnplanned } from '../../packages/cli/src/stack/rehearsal.ts';
 import type { PodTimes } from '../../packages/fork/src/model/pod-times.ts';
 import { podTimes } from '../support/commands/virtual-cluster.ts';
 import { openShop, shop } from './copied-shop.ts';
@@ -88,7 +90,10 @@ describe('the data is read after a one-off service', () => {
 });
 
 describe('a worker that cannot start again fails a release that restarts it', () => {
-  const dependent = (restart: boolean) => ({ ...worker, depends_on: { web: { condition: 'service_started', restart } } });
+  const dependent = (restart: boolean) => ({
+    ...worker,
+    depends_on: { web: { condition: 'service_started', restart } },
+  });
 
   test.each([
     ['with depends_on.restart', true, {}, 1],
@@ -99,7 +104,8 @@ describe('a worker that cannot start again fails a release that restarts it', ()
     let first: string | undefined;
     whileRunning('worker:1', (pod) => {
       first ??= pod.metadata.uid;
-      const ranMs = cluster.world.clock.wallMs() - Date.parse(pod.status?.containerStatuses?.[0]?.state?.running?.startedAt ?? '');
+      const ranMs =
+        cluster.world.clock.wallMs() - Date.parse(pod.status?.containerStatuses?.[0]?.state?.running?.startedAt ?? '');
       if (pod.metadata.uid !== first && podsOf('app:2').length > 0 && ranMs >= 8_000) cluster.crash(pod);
     });
     const outcome = await rehearse(shop(2, { worker: dependent(restart) }), options);
@@ -111,7 +117,12 @@ describe('a health check', () => {
   test.each([
     ['that never passes fails the release', Infinity, 0, result(1, '✗ api')],
     ['waits for a service that works', 100_000, 0.5, result(0, 'has passed')],
-    ['gives no verdict if the service works until the timeout', Infinity, 0.5, result(6, 'api is not ready after 120 s')],
+    [
+      'gives no verdict if the service works until the timeout',
+      Infinity,
+      0.5,
+      result(6, 'api is not ready after 120 s'),
+    ],
   ])('%s', async (_title, readyMs, cores, expected) => {
     const { cluster, podsOf, rehearse, times } = await openCopies();
     times.set(api.image, { readyMs });
@@ -167,6 +178,34 @@ test('an unchanged worker that the migration breaks is the fault of the release'
   expect(await rehearse(shop(2, { db, worker }))).toMatchObject(result(1, '✗ worker'));
 });
 
+test('a service that has crashed and is not ready at the timeout fails the release', async () => {
+  const { cluster, rehearse, times, whileRunning } = await openCopies();
+  times.set(api.image, { readyMs: Infinity });
+  whileRunning(api.image, (pod) => pod.status?.containerStatuses?.[0]?.restartCount === 0 && cluster.crash(pod));
+  expect(await rehearse(shop(1, { api }), { timeoutSeconds: 20 })).toMatchObject(
+    result(1, 'api is not ready after 20 s'),
+  );
+});
+
+test('a cluster that does not answer, or lacks a node of the stack, has not rehearsed the release', async () => {
+  const { context, list } = await openCopies();
+  const [fault, options] = [new Error('no plan'), { deploys: true }];
+  expect(reportOutage(context.terminal, new ServerUnreachable('no answer'), options)).toBe(6);
+  expect(() => reportOutage(context.terminal, fault, options)).toThrow(fault);
+  const withDown = (name = '') => {
+    const items = [
+      { name, ready: false },
+      { name: 'spare', ready: true },
+    ];
+    const json = (request: JsonRequest) =>
+      request.path.endsWith('/nodeimages') ? { items } : context.client.json(request);
+    return { ...context, client: { json } } as never;
+  };
+  expect(await reportUnplanned(withDown(list(resources.pods, 'shop')[0]?.spec.nodeName), fault, options)).toBe(6);
+  expect(await reportUnplanned(withDown('unused'), undefined, options)).toBe(1);
+  await expect(reportUnplanned(withDown('unused'), fault, options)).rejects.toThrow(fault);
+});
+
 describe('a limit of the copy gives no verdict:', () => {
   const killed = { lastState: { terminated: { exitCode: 137, reason: 'OOMKilled' } } };
   const unpulled = { state: { waiting: { reason: 'ImagePullBackOff', message: 'no route' } } };
@@ -175,7 +214,12 @@ describe('a limit of the copy gives no verdict:', () => {
     ['its memory', killed, {}, result(6, 'worker needs more memory than the node has for copies')],
     ['not the memory limit of the service', killed, { mem_limit: '64m' }, result(0, 'has passed')],
     ['an image', unpulled, {}, result(6, 'the image of worker cannot be pulled: no route')],
-    ['a node', {}, { deploy: { placement: { constraints: ['node.labels.a == b'] } } }, result(6, 'no node can run worker')],
+    [
+      'a node',
+      {},
+      { deploy: { placement: { constraints: ['node.labels.a == b'] } } },
+      result(6, 'no node can run worker'),
+    ],
   ])('%s', async (_title, fields, more, expected) => {
     const { rehearse, setContainer, whileRunning } = await openCopies();
     whileRunning(worker.image, (pod) => setContainer(pod, fields));
@@ -199,11 +243,26 @@ describe('a preview gets no route and starts no application', () => {
 
   test.each<[string, object, string, string]>([
     ['if its preparing service fails', scrub('scrub'), 'scrub:1', 'scrub: exit code 137'],
-    ['if the second one fails', { ...scrub('scrub'), ...scrub('second', needs('scrub')) }, 'second:1', 'second: exit code 137'],
-    ['if a service fails that it needs', { ...scrub('scrub', needs('helper')), helper }, 'helper:1', 'helper: exit code 137'],
+    [
+      'if the second one fails',
+      { ...scrub('scrub'), ...scrub('second', needs('scrub')) },
+      'second:1',
+      'second: exit code 137',
+    ],
+    [
+      'if a service fails that it needs',
+      { ...scrub('scrub', needs('helper')), helper },
+      'helper:1',
+      'helper: exit code 137',
+    ],
     ['if it does not end', scrub('scrub'), '', 'scrub has not ended after 90 s'],
     ['if it has none', {}, '', 'it would show the real data'],
-    ['if a service could leave the seal', { ...scrub('scrub'), agent: { ...worker, privileged: true } }, '', 'agent cannot run in a copy'],
+    [
+      'if a service could leave the seal',
+      { ...scrub('scrub'), agent: { ...worker, privileged: true } },
+      '',
+      'agent cannot run in a copy',
+    ],
   ])('%s', async (_title, services, failing, text) => {
     const { cluster, copies, list, podsOf, preview, times, whileRunning } = await openCopies();
     times.set(failing || 'scrub:1', { runMs: 3_600_000 });

@@ -12,6 +12,7 @@ import {
   stackReleases,
   storedSettings,
   submitRelease,
+  templatesHash,
 } from '@berth/stack';
 import { expect, test } from 'vitest';
 import { diffCheckout, readCheckout } from '../../packages/cli/src/stack/checkout-deploy.ts';
@@ -19,6 +20,7 @@ import { deploy } from '../../packages/cli/src/stack/deploy.ts';
 import { useFiles } from '../../packages/cli/src/stack/stack-env.ts';
 import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
 import { startRelease, validPlan } from '../../packages/dashboard/src/page/editor/release-start.ts';
+import { refusalOf } from '../../packages/stack/src/releases/release-gate.ts';
 import { findingEffects } from '../../packages/stack/src/review/findings.ts';
 import { Checkouts, serverWith } from './checkouts.ts';
 
@@ -186,6 +188,23 @@ test('no interface leaves out the rehearsal that the stored settings require, un
   expect([await team.deploy(), team.user.output]).toEqual([0, expect.not.stringContaining('Rehearsing')]);
   team.enter('ann', fileWith({ image: 'web:6' }, { 'x-berth-accept': ['unrehearsed:shop'] }));
   expect([await team.deploy(), team.user.output]).toEqual([0, expect.stringContaining('The rehearsal has passed')]);
+});
+
+test('updates whose copy is gone count as rehearsed only with the pod templates that have passed', async () => {
+  const { team } = await opened({ prepare: changing({}, { image: 'web:2' }) });
+  const { context } = team.user;
+  await useFiles(context, { rehearses: true });
+  const { checked } = await validPlan(context, await planOfEditor(team));
+  const refusal = (state: string, templates: string) => {
+    const status = { updates: ['a:1', 'b:1'].map((image) => ({ image, state, templates })) };
+    const json = async (request) =>
+      request.path.includes('/imagewatches/') ? { status } : context.client.json(request);
+    return refusalOf({ ...context, client: { json } }, { ...checked, details: { rehearsal: { copy: 'gone' } } });
+  };
+  const hash = templatesHash(checked.plan);
+  expect(await refusal('Passed', hash)).toBeUndefined();
+  expect(await refusal('Passed', 'other')).toContain('unrehearsed:shop');
+  expect(await refusal('Failed', hash)).toContain('unrehearsed:shop');
 });
 
 test('the dashboard applies nothing if the stack or its settings have changed since the review', async () => {
