@@ -9,7 +9,7 @@ import { DatabaseLab, type Engine, verdictOn } from './database-lab.ts';
 let lab: DatabaseLab;
 beforeAll(async () => {
   lab = await DatabaseLab.open(['postgresql', 'mysql', 'sqlite', 'redis']);
-}, 180_000);
+});
 afterAll(() => lab?.[Symbol.asyncDispose]());
 
 const clear = (engine: Engine): string =>

@@ -137,7 +137,7 @@ export function testGeneratedMigrations(rounds: number): void {
   let lab: DatabaseLab;
   beforeAll(async () => {
     lab = await DatabaseLab.open(engines);
-  }, 180_000);
+  });
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
   test.each(Array.from({ length: rounds }, (_, index) => firstSeed + index))(
@@ -181,7 +181,6 @@ export function testGeneratedMigrations(rounds: number): void {
         }
       }
     },
-    180_000,
   );
 
   test('each database has had a migration that passed, and one that failed', () => {

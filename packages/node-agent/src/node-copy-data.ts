@@ -9,6 +9,7 @@ import type { NodeWork } from './node-work.ts';
 import { isMember, isRunningMember } from './pod-model/observed-container.ts';
 import { namedContainer } from './pod-spec/environment.ts';
 import { commandResolver } from './pod-spec/private-commands.ts';
+import { databaseServers } from './probe/database-servers.ts';
 import { capturesName } from './volume/capture/volume-captures.ts';
 import { checkedPath, podsMounting } from './volume/copy/copy-records.ts';
 
@@ -36,7 +37,7 @@ export function openDataTasks(work: NodeWork, world: World): DataTasks {
 }
 
 export async function serversOf(work: NodeWork, pod: Pod): Promise<readonly FoundServer[]> {
-  const { config, containers, findDatabases, host, pauses } = work;
+  const { config, containers, host, pauses, processes } = work;
   const running = containers
     .ofPod(pod.metadata.uid ?? '')
     .filter(isMember)
@@ -46,7 +47,10 @@ export async function serversOf(work: NodeWork, pod: Pod): Promise<readonly Foun
     const mounts = sharedMounts(container ?? {}, pod.spec, 'own');
     const words = [...(container?.command ?? []), ...(container?.args ?? [])];
     // The container can end at any time.
-    const databases = await findDatabases(id).catch(() => []);
+    const databases = await processes.cgroups
+      .processesOf(id)
+      .then(databaseServers)
+      .catch(() => []);
     return databases.map(({ directory, kind }): FoundServer => {
       const mount = mountOf(mounts, directory);
       const place = mount && posix.join(mount.place, posix.relative(mount.mountPath, directory));
@@ -73,7 +77,7 @@ export async function serversOf(work: NodeWork, pod: Pod): Promise<readonly Foun
   return (await Promise.all(found)).flat();
 }
 
-function rootOf({ host: { commands, directories }, suspension }: NodeWork, directory: string): VolumeRoot {
+function rootOf({ host: { commands, directories }, processes }: NodeWork, directory: string): VolumeRoot {
   return {
     path: directories.own(checkedPath(directories, directory)),
     async whileStill<T>(work: () => Promise<T>): Promise<T> {
@@ -81,7 +85,7 @@ function rootOf({ host: { commands, directories }, suspension }: NodeWork, direc
       if (uids.length === 0) return await work();
       const request = { uids, hooks: false, signal: new AbortController().signal, progress: () => undefined };
       const results: T[] = [];
-      const { outcome } = await suspension.during(request, ({ pause }) =>
+      const { outcome } = await processes.suspension.during(request, ({ pause }) =>
         pause(pauseLimitMs, async () => void results.push(await work())),
       );
       if (outcome !== 'held')

@@ -14,7 +14,7 @@ export function hostProbePorts(
   { host, world }: NodeContext,
   { cgroups, freezer, suspension }: NodeCaptures,
   config: ConfigStore,
-): Pick<PodRuntimePorts, 'checker' | 'mask'> & { readonly evidence: NonNullable<PodRuntimePorts['evidence']> } {
+): Pick<PodRuntimePorts, 'checker' | 'evidence' | 'mask'> {
   const mask = outputMask(config);
   const checker = pauseAwareChecker(host.engine, suspension.gate, world, freezer);
   return {

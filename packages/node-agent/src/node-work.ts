@@ -19,7 +19,7 @@ import type { AgentGauges } from './metrics/agent-metrics.ts';
 import { diskSpace } from './node/host-facts.ts';
 import { missingDirectoriesOf, nodeStatus } from './node/node-status.ts';
 import type { NodeWatch } from './node/node-watch.ts';
-import { createNodeCaptures } from './node-captures.ts';
+import { createNodeCaptures, type NodeCaptures } from './node-captures.ts';
 import { openDiskGuard } from './node-disk-guard.ts';
 import { openNodeWatch } from './node-health.ts';
 import { type IngressContext, openNodeIngress } from './node-ingress.ts';
@@ -37,14 +37,12 @@ import { specifiedContainers } from './pod-model/pod-situation.ts';
 import { openPodRuntime } from './pod-runtime.ts';
 import { ConfigStore } from './pod-spec/config-store.ts';
 import { commandResolver } from './pod-spec/private-commands.ts';
-import type { DatabaseServer } from './probe/database-servers.ts';
 import type { RetainedLogs } from './retained-logs/retained-logs.ts';
 import { EndpointDrain } from './session/endpoint-drain.ts';
 import { EventReports } from './session/event-reports.ts';
 import { NodeSections } from './session/node-sections.ts';
 import type { ReportQueue } from './session/report-queue.ts';
 import type { PauseGate } from './suspension/pause-gate.ts';
-import type { PodSuspension } from './suspension/pod-suspension.ts';
 import { ActivityMeter } from './usage/activity-meter.ts';
 import { ProbeTiming } from './usage/probe-timing.ts';
 import { type AddressedPod, fetchText, SeriesReader } from './usage/series-reader.ts';
@@ -80,8 +78,7 @@ export interface NodeWork extends AsyncDisposable {
   readonly storage: NodeStorage;
   readonly captures: VolumeCaptures;
   readonly pauses: PauseGate;
-  readonly suspension: Pick<PodSuspension, 'during'>;
-  findDatabases(containerId: string): Promise<readonly DatabaseServer[]>;
+  readonly processes: Pick<NodeCaptures, 'cgroups' | 'suspension'>;
   readonly containers: ContainerTable;
   readonly images: EngineImageProvider;
   readonly imageCleaner: ImageCleaner;
@@ -288,8 +285,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     storage,
     captures,
     pauses: suspension.gate,
-    suspension,
-    findDatabases: probePorts.evidence.findDatabases,
+    processes: nodeCaptures,
     containers,
     images,
     imageCleaner,

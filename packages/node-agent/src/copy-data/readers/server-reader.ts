@@ -106,7 +106,8 @@ export function serverSource(shell: ServerShell, reader: ServerReader): Database
 export function optionIn(command: readonly string[], name: string): string {
   const at = command.indexOf(`--${name}`);
   if (at >= 0) return command[at + 1] ?? '';
-  const [, ...values] = new RegExp(`--${name}[= ]+(?:"([^"]*)"|'([^']*)'|(\\S+))`).exec(command.join(' ')) ?? [];
+  const [, rest = ''] = command.join(' ').split(`--${name}`, 2);
+  const [, ...values] = /^[= ]+(?:"([^"]*)"|'([^']*)'|(\S+))/.exec(rest) ?? [];
   return values.find((each) => each !== undefined) ?? '';
 }
 
