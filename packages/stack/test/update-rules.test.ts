@@ -133,12 +133,9 @@ test('a passed update is deployed only within its window, which can span midnigh
   expect([22.4, 22.5, 23.9, 24, 12].map((hour) => isDue({ window }, hour))).toEqual([false, true, true, false, false]);
   expect([isDue({}, 23), isDue({ window, suspend: true }, 23)]).toEqual([false, false]);
   const updates = (['Failed', 'Found', 'Rehearsing', 'Deploying'] as const).map((state) => update(state));
-  expect([1, 2, 3, 4].map((count) => nextUpdates(watch({}, { updates: updates.slice(0, count) }), 0)[0]?.state)).toEqual([
-    undefined,
-    'Found',
-    'Rehearsing',
-    'Deploying',
-  ]);
+  expect(
+    [1, 2, 3, 4].map((count) => nextUpdates(watch({}, { updates: updates.slice(0, count) }), 0)[0]?.state),
+  ).toEqual([undefined, 'Found', 'Rehearsing', 'Deploying']);
 });
 
 test('updates in the same state are taken in the order of their names', () => {
@@ -155,12 +152,15 @@ const shown = ({ updates = [] }: ImageWatchStatus) =>
 function rehearsed(names: readonly string[], works: (tried: string) => boolean) {
   let status: ImageWatchStatus = { updates: names.map((name) => named(name, 'Found')) };
   const sets: string[] = [];
-  for (let own; (own = nextUpdates(watch({}, status), 0)).length > 0 && sets.length < 10; ) {
-    const templates = withPassed(status, own).map((each) => each.image).join('');
+  const due = () => nextUpdates(watch({}, status), 0);
+  for (let own = due(); own.length > 0 && sets.length < 10; own = due()) {
+    const templates = withPassed(status, own)
+      .map((each) => each.image)
+      .join('');
     sets.push(templates);
     status = withChange(status, own, { state: 'Rehearsing' }, 'now');
     const verdict: UpdateChange = works(templates) ? { state: 'Passed' } : { state: 'Failed', separates: true };
-    status = withChange(status, nextUpdates(watch({}, status), 0), { ...verdict, release: 1, templates }, 'now');
+    status = withChange(status, due(), { ...verdict, release: 1, templates }, 'now');
   }
   return { sets, status, passed: withPassed(status, []) };
 }
@@ -177,7 +177,11 @@ test('after a failure, each image is tried beside those that have passed, and on
     'a Passed, b Failed, c Passed',
     [`b@${next}`],
   ]);
-  expect([havePassed(passed, 1, 'ac'), havePassed(passed, 2, 'ac'), havePassed(passed, 1, 'a')]).toEqual([true, false, false]);
+  expect([havePassed(passed, 1, 'ac'), havePassed(passed, 2, 'ac'), havePassed(passed, 1, 'a')]).toEqual([
+    true,
+    false,
+    false,
+  ]);
   expect(havePassed([...passed, named('b', 'Failed', { release: 1, templates: 'ac' })], 1, 'ac')).toBe(false);
 });
 
@@ -209,13 +213,23 @@ test.each<[string, ImageWatchStatus, Readonly<Record<string, string>>, string]>(
   ['that is new', { rejected: [reference] }, { [old]: 'y', [next]: 'z', [third]: 'x' }, third],
   ['that is unknown', {}, {}, third],
 ])('the digest of an index with an image %s', (_title, status, contents, expected) => {
-  const foreign = withContents({ ...status, rejected: [`redis:7@${old}`, ...(status.rejected ?? [])] }, `redis:7@${old}`, ['x']);
-  const known = Object.entries(contents).reduce((all, [digest, id]) => withContents(all, `${image}@${digest}`, [id]), foreign);
+  const foreign = withContents(
+    { ...status, rejected: [`redis:7@${old}`, ...(status.rejected ?? [])] },
+    `redis:7@${old}`,
+    ['x'],
+  );
+  const known = Object.entries(contents).reduce(
+    (all, [digest, id]) => withContents(all, `${image}@${digest}`, [id]),
+    foreign,
+  );
   expect(knownDigest(known, watched, third)).toBe(expected);
 });
 
 test('the contents of the latest digests are remembered once', () => {
   const references = [...Array.from({ length: 51 }, (_, at) => String(at)), '7'];
   const { contents = [] } = references.reduce<ImageWatchStatus>((all, each) => withContents(all, each, []), {});
-  expect(contents.map((each) => each.reference)).toEqual([...references.slice(1, -1).filter((each) => each !== '7'), '7']);
+  expect(contents.map((each) => each.reference)).toEqual([
+    ...references.slice(1, -1).filter((each) => each !== '7'),
+    '7',
+  ]);
 });

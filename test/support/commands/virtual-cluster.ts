@@ -119,7 +119,8 @@ export class VirtualCluster implements AsyncDisposable {
     initialStates.set(modelledNodes, state);
     const cluster = new VirtualCluster(await state);
     await cluster.untilLoaded();
-    if (modelledNodes > 0) cluster.startLoops({ sessions: cluster.startMachines((pod) => cluster.timesOf(pod)).nodes.sessions });
+    if (modelledNodes > 0)
+      cluster.startLoops({ sessions: cluster.startMachines((pod) => cluster.timesOf(pod)).nodes.sessions });
     else cluster.startLoops({ timings: { newLeaderGraceMs: 86_400_000 } });
     await cluster.world.runFor(1_000);
     return cluster;

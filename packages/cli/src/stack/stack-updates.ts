@@ -170,10 +170,9 @@ export async function deployUpdates(own: StackContext, options: WaitOptions): Pr
     const access = { nodes, program: localProgram(context, nodes) };
     const planned = await planUpdates(context, served, access, passed);
     for (const update of passed) context.terminal.line(`Updating ${update.image} to ${update.digest}`);
-    const rehearsal =
-      havePassed(passed, served.number, templatesHash(planned.plan))
-        ? { copy: first.operation ?? '' }
-        : await rehearseRelease(context, planned, { ...options, deploys: false });
+    const rehearsal = havePassed(passed, served.number, templatesHash(planned.plan))
+      ? { copy: first.operation ?? '' }
+      : await rehearseRelease(context, planned, { ...options, deploys: false });
     if (typeof rehearsal === 'number') return rehearsal;
     context.terminal.status('pulling the images');
     await pullUpdates(context, access, passed);

@@ -35,7 +35,8 @@ export async function withoutRejectedImages(
     [...images].map(([image, digests]) => ({ name, image, digests, running: runningDigests(live.get(name), image) })),
   );
   const isDeployed = ({ digests, running }: (typeof uses)[number]) => digests.every((each) => running.includes(each));
-  const { contents = [], rejected = [] } = (uses.every(isDeployed) ? undefined : await imageWatchOf(context))?.status ?? {};
+  const { contents = [], rejected = [] } =
+    (uses.every(isDeployed) ? undefined : await imageWatchOf(context))?.status ?? {};
   const digests = new Map([...inspections.digests].map(([name, images]) => [name, new Map(images)]));
   const obstacles: string[] = [];
   for (const { digests: found, image, name, running } of uses) {

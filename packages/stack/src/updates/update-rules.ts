@@ -107,7 +107,12 @@ export function withContents(status: ImageWatchStatus, reference: string, ids: r
 export function knownDigest(status: ImageWatchStatus, { digests, image }: WatchedImage, digest: string): string {
   const { deployed = [], rejected = [], updates = [] } = status;
   const ids = contentsOf(status, withDigest(image, digest));
-  const same = [...digests.map((each) => withDigest(image, each)), ...updates.map(referenceOf), ...rejected, ...deployed].find(
+  const same = [
+    ...digests.map((each) => withDigest(image, each)),
+    ...updates.map(referenceOf),
+    ...rejected,
+    ...deployed,
+  ].find(
     (each) => withDigest(each, undefined) === image && ids !== undefined && deepEqual(contentsOf(status, each), ids),
   );
   return parseImage(same ?? image).digest ?? digest;

@@ -59,14 +59,21 @@ export async function watchStep(context: DeployContext, watch: ImageWatch): Prom
   const status = withServing(stored, images);
   const now = formatTime(nowMs);
   if (nextCheckMs(watch) <= nowMs)
-    return { status: withRetries(await check(context, { ...watch, status }, images), served?.number, now), dueMs: nowMs };
+    return {
+      status: withRetries(await check(context, { ...watch, status }, images), served?.number, now),
+      dueMs: nowMs,
+    };
   const updates = nextUpdates({ ...watch, status }, nowMs);
   const waits = spec.window && spec.suspend !== true && status.updates?.some(({ state }) => state === 'Passed');
   const restMs = Math.min(nextCheckMs(watch), waits && spec.window ? windowStartMs(spec.window, nowMs) : Infinity);
   const [first] = updates;
   if (first === undefined) return { status, dueMs: restMs };
   const change = await advance(context, first, withPassed(status, updates), releases).catch(
-    (error: Error): UpdateChange => ({ state: 'Inconclusive', message: error.message, separates: first.state === 'Found' && error instanceof NotPrepared }),
+    (error: Error): UpdateChange => ({
+      state: 'Inconclusive',
+      message: error.message,
+      separates: first.state === 'Found' && error instanceof NotPrepared,
+    }),
   );
   if (change === undefined) return { status, dueMs: nowMs + busyMs };
   return { status: withChange(status, updates, change, now), dueMs: nowMs };
@@ -123,9 +130,11 @@ async function check(
       for (const each of watched.digests.includes(named) ? [] : [named, ...watched.digests]) {
         const reference = withDigest(watched.image, each);
         // The registry may have lost a digest that runs.
-        const ids = contentsOf(status, reference) ?? (await idsOf(reference).catch((error: unknown) => {
-          if (each === named) throw error;
-        }));
+        const ids =
+          contentsOf(status, reference) ??
+          (await idsOf(reference).catch((error: unknown) => {
+            if (each === named) throw error;
+          }));
         if (ids) status = withContents(status, reference, ids);
       }
       const digest = knownDigest(status, watched, named);
@@ -183,7 +192,10 @@ async function rehearsalResult(
 }
 
 /** After a success, the next step finds that the image serves. */
-function deployResult(started: StackRelease, { release = 0, state, templates = '' }: ImageUpdate): UpdateChange | undefined {
+function deployResult(
+  started: StackRelease,
+  { release = 0, state, templates = '' }: ImageUpdate,
+): UpdateChange | undefined {
   const { error, message = error, phase } = started.status ?? {};
   const operation = started.metadata.name ?? '';
   if (!isReleaseFinished(started))
