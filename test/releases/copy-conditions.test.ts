@@ -110,6 +110,7 @@ describe('a worker that cannot start again fails a release that restarts it', ()
     });
     const outcome = await rehearse(shop(2, { worker: dependent(restart) }), options);
     expect(outcome).toMatchObject(result(code, code === 0 ? 'has passed' : '✗ worker'));
+    expect(outcome.output).toContain('✓ release 2 ');
   });
 });
 

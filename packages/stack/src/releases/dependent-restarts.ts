@@ -18,6 +18,9 @@ interface Rollout {
 type Restart = (dependent: LiveService, pods: readonly Pod[]) => Promise<boolean>;
 
 const pollIntervalMs = 500;
+const observedPollMs = 100;
+/** After this time, the release ends anyway, and the next command finds out that it serves. */
+const observedLimitMs = 5_000;
 /** The progress deadline of a stack's Deployments. After it, the deploy fails, and the next one continues. */
 const restartLimitMs = 600_000;
 
@@ -65,10 +68,19 @@ export async function restartDependents(
       if (!(await restart(dependent, pods))) return;
     }
     await record(updated);
+    if (isRolledOut(dependent)) await untilObserved(context, plan, name);
     if (updated.length < due.length)
       context.terminal.error(
         `Warning: ${name} is not restarted for \`depends_on.restart\` until you deploy again and the rollout succeeds`,
       );
+  }
+}
+
+/** A record raises the generation. Until the controller has seen that, the release would not count as served. */
+async function untilObserved(context: DeployContext, plan: Rollout, name: string): Promise<void> {
+  for (let waitedMs = 0; waitedMs < observedLimitMs; waitedMs += observedPollMs) {
+    if (isRolledOut((await liveServices(context, plan.services)).get(name))) return;
+    await context.world.timers.sleep(observedPollMs);
   }
 }
 
