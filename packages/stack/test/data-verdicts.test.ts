@@ -139,6 +139,22 @@ test('an acceptance covers what is inside its name, and nothing else', () => {
   ]);
 });
 
+test('the remedies of an image update need no checkout for a loss', () => {
+  const messageOf = (found: Partial<DataReport>) =>
+    judgeData({
+      report: joinedReports([intact, found]),
+      names,
+      accepted: { losses: [], locks: [] },
+      watchCommand: 'watch',
+    }).message;
+  expect(messageOf({ losses: [loss(orders)] })).toMatch(
+    /repeat "watch" with your settings and --accept-loss orders, and check again$/,
+  );
+  expect(messageOf({ locks: [{ ...orders, blocks: 'reads', ms: 11_000 }] })).toMatch(
+    /pin its digest in the Compose file, and deploy that$/,
+  );
+});
+
 test('with several databases, the message names the database too', () => {
   const { message } = judge({ losses: [loss(orders)], databases: [{ ...shop, database: 'blog', tables: 1 }] });
   expect(message).toMatch(/--accept-loss shop\/orders,/);

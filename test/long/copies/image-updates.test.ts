@@ -68,7 +68,7 @@ test('a broken image is rejected, and no later deploy starts it, also if it pull
 
 test('a good image is deployed by the command in its notification, and stays after the next deploy', async () => {
   await publish('3');
-  expect(await updates('check')).toMatch(/no table was emptied or lost.*has passed its rehearsal.*exit 0$/s);
+  expect(await updates('check')).toMatch(/has lost nothing.*has passed its rehearsal.*exit 0$/s);
   expect(await running()).toBe('1');
   const [, ...command] = /"(berth stack updates deploy[^"]+)"/.exec(await berth('status'))?.[1]?.split(' ') ?? [];
   await succeed(...command);

@@ -22,6 +22,8 @@ export interface DataRequest {
   readonly patienceSeconds: number;
   /** With this, an inventory times out although it makes progress. */
   readonly limitSeconds?: number;
+  /** The files that `after` does not compare, because the deploy itself has replaced them. */
+  readonly delivered?: readonly { readonly claim: string; readonly path: string }[];
 }
 
 export interface DataTask extends DataRequest {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { withBuildFlags } from './build-flags.ts';
-import { seconds, wholeNumber } from './flag-values.ts';
+import { collected, seconds, wholeNumber } from './flag-values.ts';
 import { withJsonFlag } from './list-flags.ts';
 import {
   type NamespaceFlags,
@@ -86,6 +86,7 @@ function addUpdates(updates: Command, withStack: WithStack): void {
   )
     .option('--deploy-between <times>', 'deploy a passed update in this time of the day, e.g. 02:00-04:00')
     .option('--time-zone <name>', 'time zone of --deploy-between; default: UTC')
+    .option('--accept-loss <name>', 'let an update delete or overwrite this data; may be repeated', collected)
     .action((name: string, services: readonly string[], flags: Flags<Updates['watchImages'], 2>) =>
       withStack(name, flags, async (context) => (await load()).watchImages(context, services, flags)),
     );

@@ -57,7 +57,11 @@ async function imagesOf(context: StackContext, services: readonly string[]): Pro
 export async function watchImages(
   context: StackContext,
   services: readonly string[],
-  { deployBetween, timeZone }: { readonly deployBetween?: string; readonly timeZone?: string },
+  {
+    acceptLoss,
+    deployBetween,
+    timeZone,
+  }: { readonly acceptLoss?: readonly string[]; readonly deployBetween?: string; readonly timeZone?: string },
 ): Promise<number> {
   const [, start, end] =
     /^(\d\d?:\d\d)-(\d\d?:\d\d)$/.exec(deployBetween ?? '')?.map((each) => each.padStart(5, '0')) ?? [];
@@ -66,7 +70,7 @@ export async function watchImages(
   if (timeZone !== undefined && start === undefined) throw new Error('--time-zone needs --deploy-between');
   const [images, present] = await Promise.all([imagesOf(context, services), imageWatchOf(context)]);
   const window = start && end ? { start, end, ...(timeZone && { timeZone }) } : undefined;
-  await saveWatch(context, given({ services, window, checkId: present?.spec.checkId }));
+  await saveWatch(context, given({ services, window, acceptedLosses: acceptLoss, checkId: present?.spec.checkId }));
   context.terminal.line(`Berth checks ${images.join(', ')} once a day, and rehearses each new image.`);
   context.terminal.line(
     window

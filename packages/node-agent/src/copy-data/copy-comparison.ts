@@ -74,7 +74,7 @@ export class CopyComparison implements AsyncDisposable {
     return this.#report();
   }
 
-  async after(work: WorkPlace): Promise<DataReport> {
+  async after(work: WorkPlace, delivered: DataTask['delivered'] = []): Promise<DataReport> {
     const limits = limitsOf(this.#places, this.#task, work.signal);
     await this.#endWatches();
     const found = await this.#found();
@@ -85,7 +85,8 @@ export class CopyComparison implements AsyncDisposable {
     }
     for (const [claim, volume] of this.#volumes) {
       const servers = this.#servers.map(({ server }) => server).filter(({ storage }) => storage?.claim === claim);
-      await volume.compare(work, servers.flatMap(pathsOf), limits);
+      const files = delivered.filter((each) => each.claim === claim).map(({ path }) => path);
+      await volume.compare(work, [...servers.flatMap(pathsOf), ...files], limits);
     }
     return this.#report();
   }

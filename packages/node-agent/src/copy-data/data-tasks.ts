@@ -75,17 +75,18 @@ export class DataTasks implements AsyncDisposable {
     const session = await this.#sessions.get(namespace);
     if (session === undefined) throw new Error('its agent has restarted during the comparison: repeat the command');
     state.progress = () => session.progress;
-    const running = session.steps.get(step) ?? this.#perform(session, step);
+    const running = session.steps.get(step) ?? this.#perform(session, step, task);
     session.steps.set(step, running);
     return await running;
   }
 
-  async #perform(session: Session, step: 'mark' | 'after' | 'before' | 'control'): Promise<DataReport> {
+  async #perform(session: Session, step: 'mark' | 'after' | 'before' | 'control', task: DataTask): Promise<DataReport> {
     const { comparison, directory } = session;
     const progress = (text: string): void => void Object.assign(session, { progress: text });
     try {
       return await this.#options.withSpace(session.signal, async (signal) => {
         const work: WorkPlace = { directory, signal, progress };
+        if (step === 'after') return await comparison.after(work, task.delivered);
         if (step !== 'mark') return await comparison[step](work);
         const report = await comparison.mark(work, session.signal);
         await this.#options.world.timers.sleep(markMarginMs);

@@ -33,7 +33,7 @@ export class VolumeComparison {
     return [own, { gaps: this.#markGaps }, this.#sqlite?.report() ?? {}];
   }
 
-  /** Nothing may have run on the baseline. `skipped` has the paths of the servers that are compared by their rows. */
+  /** Nothing may have run on the baseline. `skipped` has the paths that are not compared as files. */
   async compare(work: WorkPlace, skipped: readonly string[], limits: ClientLimits): Promise<void> {
     const { baseline, claim, root } = this.#volume;
     work.progress(`comparing the files of ${claim}`);

@@ -1,5 +1,6 @@
 // The last phase of a rehearsal: it reads the earlier values of what has changed, and lets the serving release excuse a loss.
 import type { DataReport } from '@berth/api/databases';
+import { stackCommandLine } from '../cluster/stack-scope.ts';
 import { storedReleases } from '../records/release-records.ts';
 import { hostRoutes } from '../releases/host-verdicts.ts';
 import type { ReleaseRequest } from '../releases/release-request.ts';
@@ -36,7 +37,8 @@ export async function compareData(session: CopySession, inputs: ComparisonInputs
   const { data, planned, run, serving } = session;
   const [names, baseline] = [volumeNames(data), onBaseline(session)];
   const accepted = await acceptedNames(session, inputs.request);
-  const evidenceOf = (report: DataReport): DataEvidence => ({ accepted, names, report });
+  const watchCommand = inputs.request.details?.imageUpdates && stackCommandLine('updates watch', run.source);
+  const evidenceOf = (report: DataReport): DataEvidence => ({ accepted, names, report, watchCommand });
   // The nodes repeat the result of a step that they have carried out.
   const after = await run.readData('after');
   const needed = after.servers.filter(({ isNeeded }) => isNeeded).map(({ service }) => service);

@@ -10,6 +10,8 @@ export interface DataEvidence {
   /** Each of these volumes must have been compared. */
   readonly names: VolumeNames;
   readonly accepted: Readonly<Record<'losses' | 'locks', readonly string[]>>;
+  /** For an image update, which has neither a deploy's flags nor a file: the command that sets up its watch. */
+  readonly watchCommand?: string | undefined;
 }
 
 /** A longer lock stops the release. */
@@ -124,6 +126,10 @@ function remedyText(losses: readonly DataPlace[], locks: readonly string[], evid
     ...lockEntries.map((each) => `--accept ${shellWord(each)}`),
   ];
   const entries = JSON.stringify([...names.map((name) => `data-loss:${name}`), ...lockEntries]);
+  if (evidence.watchCommand !== undefined)
+    return locks.length > 0
+      ? 'pin its digest in the Compose file, and deploy that'
+      : `repeat "${evidence.watchCommand}" with your settings and ${flags.join(' ')}, and check again`;
   return `pass ${flags.join(' ')}, or add \`x-berth-accept: ${entries}\` to the Compose file`;
 }
 

@@ -26,6 +26,7 @@ import {
 } from './copy-session.ts';
 import { changedServices, isUnobservable, untilListening, workerWatchMs } from './copy-starts.ts';
 import { databaseOutage } from './database-outages.ts';
+import { deliveredFiles } from './delivered-files.ts';
 import { isBroken, pageLines, pagesOf, type WorkingPages, workingPages } from './page-checks.ts';
 import { listed } from './report-words.ts';
 import { triedShareLines } from './tried-share.ts';
@@ -188,7 +189,7 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   const broken = found.answers.filter((each) => isBroken(each, working, routes));
   const all = [...failures, ...broken.map((each) => ({ service: each.workload, text: errorText(each) }))];
   // The checks and the earlier code write too, so the data is read before they run.
-  if (all.length === 0) await run.readData('after');
+  if (all.length === 0) await run.readData('after', { delivered: deliveredFiles(rehearsal) });
   // The command prints the last lines of the services behind the broken pages.
   const services = run.status.services?.map((report) => {
     const own = broken.find(({ workload }) => workload === report.name);

@@ -68,7 +68,7 @@ export async function watchStep(context: DeployContext, watch: ImageWatch): Prom
   const restMs = Math.min(nextCheckMs(watch), waits && spec.window ? windowStartMs(spec.window, nowMs) : Infinity);
   const [first] = updates;
   if (first === undefined) return { status, dueMs: restMs };
-  const change = await advance(context, first, withPassed(status, updates), releases).catch(
+  const change = await advance(context, first, withPassed(status, updates), { releases, spec }).catch(
     (error: Error): UpdateChange => ({
       state: 'Inconclusive',
       message: error.message,
@@ -152,7 +152,10 @@ async function advance(
   context: DeployContext,
   update: ImageUpdate,
   all: readonly ImageUpdate[],
-  releases: readonly StackRelease[],
+  {
+    releases,
+    spec: { acceptedLosses = [] },
+  }: Pick<ImageWatch, 'spec'> & { readonly releases: readonly StackRelease[] },
 ): Promise<UpdateChange | undefined> {
   if (update.state === 'Rehearsing') return await rehearsalResult(context, update);
   const startedBy = podTemplateHash([update.digest, update.since]);
@@ -169,7 +172,7 @@ async function advance(
   const planned = { ...(await planUpdates(context, release, access, all)), wait: true };
   const templates = templatesHash(planned.plan);
   if (!havePassed(all, release.number, templates)) {
-    const copy = await submitCopy(context, planned, { timeoutSeconds });
+    const copy = await submitCopy(context, planned, { acceptedLosses, timeoutSeconds });
     if (typeof copy === 'string') return { state: 'Inconclusive', message: copy };
     return { state: 'Rehearsing', release: release.number, operation: copy.metadata.name ?? '' };
   }

@@ -26,6 +26,7 @@ export interface ImageWatchSpec {
   readonly suspend?: boolean;
   readonly checkId?: string;
   readonly author?: ReleaseAuthor;
+  readonly acceptedLosses?: readonly string[];
 }
 
 const updateStates = ['Found', 'Rehearsing', 'Passed', 'Failed', 'Inconclusive', 'Deploying'] as const;
@@ -85,6 +86,7 @@ const spec: Message<ImageWatchSpec> = message({
     suspend: flag(3, 'Checks only for a new checkId, and deploys nothing. Rejected digests stay rejected.'),
     checkId: text(4, 'With another value, the check is due at once, and failed updates are rehearsed again.'),
     author: nested(5, 'The user who has last written the spec. The server sets it.', releaseAuthor),
+    acceptedLosses: texts(6, 'The data that an update may delete or overwrite in its rehearsal.', atomicList),
   },
 });
 
