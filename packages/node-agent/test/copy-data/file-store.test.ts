@@ -51,7 +51,10 @@ function compare(
   using after = new VolumeTree(copy);
   const read: string[] = [];
   const digest = after.digest.bind(after);
-  after.digest = (path, bytes) => (read.push(path), digest(path, bytes));
+  after.digest = (path, bytes) => {
+    read.push(path);
+    return digest(path, bytes);
+  };
   using store = new FileStore(':memory:');
   const changes = store.compare({ before, after }, skipped);
   control?.((path) => join(baseline, path));

@@ -1,4 +1,5 @@
 // Reads from the request log what the judge of a release needs.
+import { formatMicroTime } from '@berth/api';
 import {
   gapTexts,
   type RequestGaps,
@@ -78,7 +79,7 @@ export class TrafficLog {
 
   #ask<T>(view: RequestView, { sinceMs, untilMs }: Span, filter: object = {}): Promise<T> {
     const { client, namespace, stack } = this.#context;
-    const [since, until] = [sinceMs, untilMs].map((timeMs) => new Date(timeMs).toISOString());
+    const [since, until] = [sinceMs, untilMs].map(formatMicroTime);
     return client.json<T>({ path: requestsPath(namespace, view), query: { stack, since, until, ...filter } });
   }
 }

@@ -1,5 +1,6 @@
 // The pure judge of the requests after a release.
 import { parseNetwork } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { type PathFigures, pathGroup, type RequestRecord, type RequestSummary } from '@berth/api/requests';
 import type { FailingPath } from '@berth/api/stack';
 
@@ -105,7 +106,7 @@ function comparisons({ after, before, errors, release, unjudgedBackends }: Traff
         successes: successesOf(counts),
         errors: all
           .filter(isOfRelease)
-          .map(({ client, time }) => ({ visitor: visitorOf(client), timeMs: Date.parse(time), weight })),
+          .map(({ client, time }) => ({ visitor: visitorOf(client), timeMs: Number(parseTime(time)), weight })),
       };
     })
     .filter((each) => each.before.successes > 0 && each.successes + each.errors.length > 0);
