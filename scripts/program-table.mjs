@@ -68,7 +68,13 @@ const programs = {
   'qemu-system-x86_64': { packages: ['qemu-system-x86'], opensuse: ['qemu-x86'] },
   // `rclone serve s3` needs 1.65, which Debian 12 and Ubuntu 24.04 do not have. BERTH_TEST_RCLONE names another build.
   rclone: { packages: ['rclone'] },
-  'redis-server': { packages: null, apt: ['redis-server'], service: 'redis-server.service' },
+  'redis-server': {
+    packages: ['redis'],
+    apt: ['redis-server'],
+    fedora: ['/usr/bin/redis-server'],
+    arch: ['valkey'],
+    service: 'redis-server.service',
+  },
   restic: { packages: ['restic'] },
   rsync: { packages: ['rsync'] },
   script: { packages: ['util-linux'], apt: ['bsdutils'], fedora: ['/usr/bin/script'] },
