@@ -123,6 +123,15 @@ test('a new type or character set with the same values is no loss', async () => 
   expect(await rehearse('mysql', mysql, converted)).toMatchObject({ phase: 'Passed', hasRead: true });
 });
 
+test.each([
+  ['postgresql', 'real', 'alter a type double precision'],
+  ['mysql', 'float', 'modify a double'],
+] as const)('%s compares every digit of a %s, also in a wider type', async (engine, type, widen) => {
+  const data = `create table t (id int primary key, a ${type}, b ${type}); insert into t values (1, 1.1, 1234567);`;
+  const { report } = await rehearse(engine, data, `alter table t ${widen}; update t set b = 1234571;`);
+  expect(report.losses.map(({ column }) => column)).toEqual(['b']);
+});
+
 test('a table that cannot be read is no pass, and the others are still compared', async () => {
   const data = `create table a (id int primary key); insert into a values (1); ${jobs}`;
   const damage = `checkpoint; select pg_relation_filepath('a');`;

@@ -67,7 +67,7 @@ describe('while the serving release runs on the baseline', () => {
   }
 
   test('a slow worker gets the time to take the same rows from its queue', async () => {
-    const output = expect.stringContaining('the serving release makes the same changes in orders');
+    const output = expect.stringContaining('the serving release deletes the same data in orders');
     expect(await rehearseQueue((seconds) => 1_000 - 15 * seconds)).toEqual({ code: 0, output });
   });
 

@@ -165,12 +165,27 @@ test('only a loss that the serving release has excused completely passes', () =>
   expect([phase, lines[0], ...lines.slice(2)]).toEqual([
     'Passed',
     'passed: db_data has lost nothing: 8 tables of db',
-    'note: the serving release makes the same changes in orders of shop in db',
+    'note: the serving release deletes the same data in orders of shop in db',
     'passed: no table was locked for 1 s',
     'note: the acceptance of orders matches no loss',
   ]);
   expect(judge({ losses: [loss({ ...orders, count: 0, excused: 9 })] }).phase).toBe('Passed');
   expect(judge({ losses: [loss({ ...orders, count: 1, excused: 9 })] }).phase).toBe('Failed');
+});
+
+test('values that the serving release overwrites too are named as not checked', () => {
+  const losses = [loss({ ...orders, column: 'seen', change: 'overwritten', count: 0, excused: 9 })];
+  expect(judge({ losses }).lines.slice(2, -1)).toEqual([
+    'unchecked: the new values of orders.seen of shop in db, which the serving release changes too',
+  ]);
+});
+
+test('the remedy does not advise an entry that is used up', () => {
+  const report = joinedReports([intact, { losses: [loss(orders)] }]);
+  const messageOf = (entry: string) =>
+    judgeData({ report, names, accepted: { losses: [], locks: [] }, spent: [entry] }).message;
+  expect(messageOf('data-loss:orders')).toContain('An earlier release has used the entry data-loss:orders');
+  expect(messageOf('data-loss:carts')).toContain(orEntry('data-loss:orders'));
 });
 
 test('an error and a timeout are no pass, and each has its remedy', () => {
@@ -214,6 +229,9 @@ test('a lock of more than ten seconds fails until it is accepted as a lock', () 
     'note: carts of shop in db could not be written for 1.0 s',
   ]);
   expect(linesOf(lock(2_000), lock(3_000, 'writes'))).toHaveLength(2);
+  expect(linesOf(lock(12_000), lock(12_500, 'writes'))).toEqual([
+    expect.stringContaining('read or written for 12.0 s'),
+  ]);
   const locks = [lock(9_900), lock(10_100, 'writes')];
   expect(judge({ locks }, ['orders'])).toMatchObject({
     phase: 'Failed',

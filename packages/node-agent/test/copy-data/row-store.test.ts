@@ -139,6 +139,16 @@ describe('with a primary key', () => {
     ]);
   });
 
+  test('a number of four bytes keeps its value in a wider type, but not the reverse', async () => {
+    const wide = { t: ['*id a:double b:double', '1 1.100000023841858 2.5', '2 - x'] };
+    expect(await compare({ t: ['*id a:real b:float', '1 1.1 2.4', '2 - y'] }, wide)).toEqual([
+      't.b overwritten 2 of 2',
+    ]);
+    expect(await compare({ t: ['*id a:double', '1 1.100000023841858'] }, { t: ['*id a:real', '1 1.1'] })).toHaveLength(
+      1,
+    );
+  });
+
   test('the serving release excuses the same rows and values, over several rounds', async () => {
     const after = { t: ['*id a b', '3 n n'] };
     const [first, second] = [{ t: ['*id a b', '2 n -', '3 n q'] }, { t: ['*id a b', '1 x p', '3 z q'] }];

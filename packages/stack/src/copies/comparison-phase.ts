@@ -24,21 +24,25 @@ const roundMs = 2_000;
 /** A worker that has lowered the losses within this time is still at work. */
 const progressMs = 10_000;
 
-async function acceptedNames({ run }: CopySession, { committed }: ReleaseRequest): Promise<DataEvidence['accepted']> {
+async function acceptances(
+  { run }: CopySession,
+  { committed = [] }: ReleaseRequest,
+): Promise<Pick<DataEvidence, 'accepted' | 'spent'>> {
   const { acceptedLocks = [], acceptedLosses = [] } = run.ports.copy.spec;
   const { standing = [] } = withStanding([], await storedReleases(run.source), committed);
-  return {
+  const accepted = {
     losses: [...acceptedLosses, ...acceptedSubjects(standing, 'data-loss')],
     locks: [...acceptedLocks, ...acceptedSubjects(standing, 'long-lock')],
   };
+  return { accepted, spent: committed.filter((entry) => !standing.includes(entry)) };
 }
 
 export async function compareData(session: CopySession, inputs: ComparisonInputs): Promise<StepResult> {
   const { data, planned, run, serving } = session;
   const [names, baseline] = [volumeNames(data), onBaseline(session)];
-  const accepted = await acceptedNames(session, inputs.request);
+  const consent = await acceptances(session, inputs.request);
   const watchCommand = inputs.request.details?.imageUpdates && stackCommandLine('updates watch', run.source);
-  const evidenceOf = (report: DataReport): DataEvidence => ({ accepted, names, report, watchCommand });
+  const evidenceOf = (report: DataReport): DataEvidence => ({ ...consent, names, report, watchCommand });
   // The nodes repeat the result of a step that they have carried out.
   const after = await run.readData('after');
   const needed = after.servers.filter(({ isNeeded }) => isNeeded).map(({ service }) => service);

@@ -10,6 +10,8 @@ export interface DataEvidence {
   /** Each of these volumes must have been compared. */
   readonly names: VolumeNames;
   readonly accepted: Readonly<Record<'losses' | 'locks', readonly string[]>>;
+  /** The entries of `x-berth-accept` that an earlier release has used. */
+  readonly spent?: readonly string[];
   /** For an image update, which has neither a deploy's flags nor a file: the command that sets up its watch. */
   readonly watchCommand?: string | undefined;
 }
@@ -58,15 +60,18 @@ function lossText(loss: DataLoss, names: VolumeNames): string {
 
 function lossLines(evidence: DataEvidence): readonly ReportLine[] {
   const { accepted, names, report } = evidence;
-  const own = report.losses.filter(({ excused }) => excused > 0).map((each) => titleOf(each, names));
+  const excused = report.losses.filter((each) => each.excused > 0);
+  const titles = (all: readonly DataLoss[]): string => listed([...new Set(all.map((each) => titleOf(each, names)))]);
+  const { deleted, others } = Object.groupBy(excused, ({ change }) => (change === 'deleted' ? change : 'others'));
   return [
     ...openLosses(evidence).map((loss) => line('failed', lossText(loss, names))),
     ...report.losses.flatMap((loss) => {
       const name = loss.count > 0 ? acceptanceOf(loss, names, accepted.losses) : undefined;
       return name === undefined ? [] : line('warning', `${lossText(loss, names)}; accepted as ${name}`);
     }),
-    ...(own.length > 0
-      ? [line('note', `the serving release makes the same changes in ${listed([...new Set(own)])}`)]
+    ...(deleted ? [line('note', `the serving release deletes the same data in ${titles(deleted)}`)] : []),
+    ...(others
+      ? [line('unchecked', `the new values of ${titles(others)}, which the serving release changes too`)]
       : []),
   ];
 }
@@ -98,11 +103,10 @@ function lockLines(evidence: DataEvidence): readonly (ReportLine & { readonly na
     one !== other &&
     one.blocks === 'reads' &&
     titleOf(one, names) === titleOf(other, names) &&
-    one.ms + shownLockMs > other.ms;
+    one.ms + shownLockMs > other.ms &&
+    (one.ms > lockMsMax || other.ms <= lockMsMax);
   const shown = report.locks
-    .filter(
-      (lock) => lock.ms >= shownLockMs && (lock.ms > lockMsMax || !report.locks.some((each) => covers(each, lock))),
-    )
+    .filter((lock) => lock.ms >= shownLockMs && !report.locks.some((each) => covers(each, lock)))
     .toSorted((one, other) => other.ms - one.ms);
   const lock = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'locks', result, text });
   const isMeasured = report.gaps.length === 0 && report.databases.some((each) => nounsOf(each).table === 'table');
@@ -125,12 +129,15 @@ function remedyText(losses: readonly DataPlace[], locks: readonly string[], evid
     ...names.map((name) => `--accept-loss ${shellWord(name)}`),
     ...lockEntries.map((each) => `--accept ${shellWord(each)}`),
   ];
-  const entries = JSON.stringify([...names.map((name) => `data-loss:${name}`), ...lockEntries]);
+  const entries = [...names.map((name) => `data-loss:${name}`), ...lockEntries];
   if (evidence.watchCommand !== undefined)
     return locks.length > 0
       ? 'pin its digest in the Compose file, and deploy that'
       : `repeat "${evidence.watchCommand}" with your settings and ${flags.join(' ')}, and check again`;
-  return `pass ${flags.join(' ')}, or add \`x-berth-accept: ${entries}\` to the Compose file`;
+  const spent = entries.filter((each) => evidence.spent?.includes(each));
+  if (spent.length > 0)
+    return `pass ${flags.join(' ')}. An earlier release has used the entry ${listed(spent)} of x-berth-accept. List it once more, or keep the flag if each release needs it`;
+  return `pass ${flags.join(' ')}, or add \`x-berth-accept: ${JSON.stringify(entries)}\` to the Compose file`;
 }
 
 function gapVerdict(gaps: readonly DataGap[], evidence: DataEvidence): Verdict {

@@ -36,7 +36,9 @@ const fileName = (name: string): string =>
 
 function selectStatement({ columns, reference }: Table): string {
   const fields = columns.map(({ name, type }) => {
-    const value = type.includes(' charset ') ? `convert(${quoted(name)} using utf8mb4)` : quoted(name);
+    // The text of a FLOAT has only six digits.
+    const number = type.startsWith('float') ? `${quoted(name)} + 0e0` : quoted(name);
+    const value = type.includes(' charset ') ? `convert(${quoted(name)} using utf8mb4)` : number;
     const bytes = `cast(${value} as binary)`;
     return `if(length(${bytes}) > ${valueLengthMax}, concat(_binary 'h', sha2(${bytes}, 256)), concat('v', ${bytes}))`;
   });

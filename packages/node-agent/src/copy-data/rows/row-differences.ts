@@ -35,6 +35,12 @@ export function plainValue(value: unknown): string | null {
     .replace(/[ T]00:00:00$/, '');
 }
 
+/** A number of four bytes has more digits in a wider type, and fewer in a decimal one. */
+export function singleValue(value: unknown): string | null {
+  const number = Number(String(value).slice(1));
+  return Number.isNaN(number) ? plainValue(value) : `v${Math.fround(number)}`;
+}
+
 /** The words of a table's name that its other name lacks, without separators. */
 function ownWords(name: string, other: string): string {
   const shared = other.toLowerCase().split('_');
@@ -60,11 +66,13 @@ export function followsRename(
 }
 
 function pairOf(before: StoredTable, index: number, after: StoredTable, laterIndex: number): ColumnPair {
-  const isSameType = before.table.columns[index]?.type === after.table.columns[laterIndex]?.type;
+  const { type = '' } = before.table.columns[index] ?? {};
+  const isSameType = type === after.table.columns[laterIndex]?.type;
+  const conversion = /^(?:real$|float)/.test(type) ? 'single_value' : 'plain_value';
   const expression =
     (at: number) =>
     (alias = ''): string =>
-      isSameType ? `${alias}c${at}` : `plain_value(${alias}c${at})`;
+      isSameType ? `${alias}c${at}` : `${conversion}(${alias}c${at})`;
   return { index, laterIndex, before: expression(index), after: expression(laterIndex) };
 }
 

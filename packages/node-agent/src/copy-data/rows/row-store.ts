@@ -2,7 +2,14 @@
 import { DatabaseSync } from 'node:sqlite';
 import type { DataLoss, DataRename } from '@berth/api/databases';
 import type { Table } from './catalog.ts';
-import { type Differences, followsRename, markDifferences, plainValue, type StoredTable } from './row-differences.ts';
+import {
+  type Differences,
+  followsRename,
+  markDifferences,
+  plainValue,
+  singleValue,
+  type StoredTable,
+} from './row-differences.ts';
 
 /** `control` is the state in which the serving release has left the data. The rows of `counted` are not kept. */
 export type Side = 'before' | 'after' | 'control' | 'counted';
@@ -37,6 +44,7 @@ export class RowStore implements Disposable {
   constructor(path: string) {
     this.#store = new DatabaseSync(path);
     this.#store.function('plain_value', { deterministic: true }, plainValue);
+    this.#store.function('single_value', { deterministic: true }, singleValue);
     this.#store.function('follows_rename', (earlier, later) => Number(followsRename(this.#renamed, earlier, later)));
     this.#store.exec(`pragma journal_mode = off; pragma synchronous = off; pragma temp_store = file;
       pragma cache_size = -32768;
