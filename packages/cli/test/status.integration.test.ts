@@ -735,6 +735,9 @@ test('every problem of the health model is provoked by a test', () => {
     'ImageMissing',
     // See data/remedy-cases.ts.
     'ClaimDeletedInUse',
+    // See test/releases/traffic-watches.test.ts.
+    'ReleaseFailing',
+    'ReleaseWithdrawn',
     // See test/releases/release-order.test.ts.
     'ReleaseFailed',
     'ReleaseStalled',
