@@ -66,7 +66,8 @@ function UserMenu({ onSignOut, sessionUser }: { readonly sessionUser: SessionUse
       close();
       menu.current.querySelector('summary')?.focus();
     };
-    addEventListener('hashchange', close, stop);
+    // The page also replaces its own address, as when the home view has chosen where to lead.
+    addEventListener('hashchange', ({ isTrusted }) => isTrusted && close(), stop);
     addEventListener('keydown', onKey, stop);
     addEventListener('click', ({ target }) => menu.current?.contains(target as Node) || close(), stop);
     return () => stop.abort();
