@@ -7,8 +7,8 @@ import {
   followsRename,
   markDifferences,
   plainValue,
-  singleValue,
   type StoredTable,
+  singleValue,
 } from './row-differences.ts';
 
 /** `control` is the state in which the serving release has left the data. The rows of `counted` are not kept. */
