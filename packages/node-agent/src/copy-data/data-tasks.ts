@@ -4,6 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type { DataEvent, DataReport, DataStep, DataTask } from '@berth/api/databases';
 import { messageOf } from '@berth/world';
+import { timestampMarginMs } from '../volume/capture/capture-scripts.ts';
 import { CopyComparison } from './copy-comparison.ts';
 import { inventory, reach, survey } from './copy-inventory.ts';
 import type { CopyPlaces } from './copy-places.ts';
@@ -28,8 +29,6 @@ interface Session extends AsyncDisposable {
 const progressMs = 1_000;
 /** At this interval, a comparison checks whether its baseline still exists. */
 const expiryCheckMs = 5_000;
-/** Some file systems count seconds, so an earlier write could leave the time of a marked file unchanged. */
-const markMarginMs = 1_100;
 const singleSteps = { inventory, reach, survey };
 
 export class DataTasks implements AsyncDisposable {
@@ -89,7 +88,7 @@ export class DataTasks implements AsyncDisposable {
         if (step === 'after') return await comparison.after(work, task.delivered);
         if (step !== 'mark') return await comparison[step](work);
         const report = await comparison.mark(work, session.signal);
-        await this.#options.world.timers.sleep(markMarginMs);
+        await this.#options.world.timers.sleep(timestampMarginMs);
         return report;
       });
     } finally {

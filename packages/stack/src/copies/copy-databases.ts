@@ -11,6 +11,7 @@ import {
 import { stackLabel } from '@berth/api/stack';
 import { templateOf } from '@berth/compose';
 import { objectsOf, type StackObject } from '../cluster/stack-objects.ts';
+import { silentDatabases } from './copy-patience.ts';
 import { CopyLimit, settle } from './copy-rollout.ts';
 import type { CopyRun } from './copy-run.ts';
 import type { CopyService } from './copy-workloads.ts';
@@ -74,13 +75,11 @@ export async function untilDatabases(
 ): Promise<readonly ReleaseFailure[]> {
   const { clock, timers } = run.target.world;
   for (const endMs = clock.wallMs() + run.timeoutSeconds * 1_000; wanted.length > 0; await timers.sleep(retryMs)) {
-    const { servers } = await run.readData('reach');
-    const [problem] = wanted.flatMap(({ name }) => {
-      const own = servers.filter(({ service }) => service === name);
-      const waiting =
-        own.length === 0 ? 'no server runs' : own.find((each) => !each.isRefused && each.problem)?.problem;
-      return waiting === undefined ? [] : `the database of ${name} does not answer: ${waiting}`;
-    });
+    const [silent] = await silentDatabases(
+      run,
+      wanted.map(({ name }) => name),
+    );
+    const problem = silent && `the database of ${silent.name} does not answer: ${silent.problem}`;
     await run.save({ message: problem });
     if (problem === undefined) break;
     if (clock.wallMs() >= endMs)

@@ -31,12 +31,17 @@ export async function busyServices({ ports }: CopyRun, live: Live): Promise<read
   return [...live].flatMap(([name, own]) => (isBusy(own) ? name : []));
 }
 
-/** Those of the database services whose servers do not answer. One that refuses the login has answered. */
-export async function silentDatabases(run: CopyRun, names: readonly string[]): Promise<readonly string[]> {
+/** The database services whose servers do not answer, each with the reason. One that refuses the login has answered. */
+export async function silentDatabases(
+  run: CopyRun,
+  names: readonly string[],
+): Promise<readonly Readonly<Record<'name' | 'problem', string>>[]> {
   const { servers = [] } = names.length === 0 ? {} : await run.readData('reach');
-  return names.filter((name) => {
+  return names.flatMap((name) => {
     const own = servers.filter(({ service }) => service === name);
-    return own.length === 0 || own.some(({ isRefused, problem }) => !isRefused && problem !== undefined);
+    const waiting = own.find((each) => !each.isRefused && each.problem !== undefined);
+    const problem = own.length === 0 ? 'no server runs' : waiting?.problem;
+    return problem === undefined ? [] : { name, problem };
   });
 }
 

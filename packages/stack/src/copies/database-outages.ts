@@ -34,5 +34,5 @@ export async function databaseOutage(
     run,
     names.filter((name) => isRunning(name) && !hasCrashed(name)),
   );
-  return silent && `the database of ${silent} was starting or recovering`;
+  return silent && `the database of ${silent.name} was starting or recovering`;
 }
