@@ -167,7 +167,7 @@ test('a public database port is asked once, and again after it was closed', asyn
   await expect(team.deploy()).rejects.toThrow('--accept database-port:5432');
 });
 
-test('no interface leaves out the rehearsal that the stored settings require, unless it is told to', async () => {
+test('no interface leaves out the rehearsal that the stored settings require, unless the user asks for that', async () => {
   const { releases, team } = await opened({ prepare: changing({}, { image: 'web:2' }) });
   const { cluster, context } = team.user;
   await useFiles(context, { rehearses: true });

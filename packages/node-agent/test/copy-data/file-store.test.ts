@@ -121,7 +121,7 @@ test('a link is not followed out of the volume', () => {
   expect(losses).toEqual(['d deleted 1+0 d/a']);
 });
 
-test('the serving release excuses a deletion by deleting, and a replacement also by writing the file anew', () => {
+test('the serving release excuses a deletion by deleting, and a replacement also by rewriting the file', () => {
   const files = Object.fromEntries(['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'].map((name) => [name, `text ${name}`]));
   const release: Change = (at) => {
     for (const name of ['a', 'b']) rmSync(at(name));

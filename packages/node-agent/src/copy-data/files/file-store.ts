@@ -62,7 +62,7 @@ export class FileStore implements Disposable {
     return { files: this.#total(), losses: this.losses(), sqlite };
   }
 
-  /** A deletion excuses any loss of the file. Writing it anew excuses its replacement, but appending to it does not. */
+  /** A deletion excuses any loss of the file. Rewriting it excuses its replacement, but appending to it does not. */
   excuse(control: VolumeTree): void {
     const excuse = this.#store.prepare('update lost set excused = 1 where path = ?');
     const open = this.#rows<FileRow & Pick<FileLoss, 'change'>>('select * from lost where not excused');

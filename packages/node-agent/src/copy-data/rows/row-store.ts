@@ -121,7 +121,7 @@ export class RowStore implements Disposable {
       const control = controls.find(({ table }) => table.name === entry.table.name);
       const { isKeyed } = markDifferences(this.#store, 'own', entry, control);
       const changes = [
-        // Without a key, a deleted row cannot be told from an overwritten one.
+        // Without a key, a deleted row looks like an overwritten one.
         `gone = iif(lost.gone and (own.gone or ${isKeyed ? 0 : 1}), ${excused}, lost.gone)`,
         ...flagsOf(entry).map(
           (each) => `${each} = iif(lost.${each} and (own.gone or own.${each}), ${excused}, lost.${each})`,
