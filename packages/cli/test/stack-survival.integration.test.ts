@@ -78,6 +78,9 @@ test('a viewer of the namespace gets the statement, and "server add" names the r
     return exit;
   });
 
+  await showStack({ ...context, isCopy: true });
+  expect(terminal.take().err.join()).not.toMatch(/is lost|stack protect|backup/);
+
   using earlier = new EarlierServer(access);
   expect(await showStack({ ...context, client: earlier })).toBe(code);
   expect(terminal.take().err.join()).not.toContain('is lost');

@@ -11,6 +11,8 @@ export interface StackContext extends DeployContext {
   readonly client: ApiClient;
   readonly terminal: Terminal;
   readonly world: World;
+  /** The namespace is that of a copy of the stack. */
+  readonly isCopy?: boolean;
   /** See `sharing`. */
   readonly sharedClient?: ApiClient & SharingClient;
   /** Without it, host names are listed but not requested. */

@@ -36,7 +36,7 @@ async function copyNamed(context: StackContext, name: string): Promise<StackCopy
 /** The context in which a command acts on the copy instead of its source. */
 export async function inCopy(context: StackContext, name: string): Promise<StackContext> {
   const copy = await copyNamed(context, name);
-  const own = { ...context, namespace: copyNamespace(copy) };
+  const own = { ...context, namespace: copyNamespace(copy), isCopy: true };
   if (await hasNamespace(own).catch(() => false)) return own;
   throw new Error(
     isLastingCopy(copy)

@@ -97,8 +97,9 @@ export async function listStacks({ client, terminal, world }: ListContext, flags
 /** `berth stack ps`: lists the services of a stack with their replicas and ports. Exit code 1 if one is not ready. */
 export async function showStack(context: StackContext, { output }: OutputFlags = {}): Promise<number> {
   const { stack, terminal, world } = context;
-  const asked = optionalSurvival(context);
-  const unprotected = output === 'json' ? [] : missingBackupLines(context);
+  // The data of a copy is disposable, so it needs neither standby copies nor backups.
+  const asked = context.isCopy ? undefined : optionalSurvival(context);
+  const unprotected = output === 'json' || context.isCopy ? [] : missingBackupLines(context);
   const [services, releases = []] = await Promise.all([deployedServices(context), releaseObjects(context)]);
   const published = await objectsOf<StackObject & Service>(context, resources.services, selectorOf(stack));
   const items = [...services].map(([name, live]) => serviceItem(name, live, published, world.clock.wallMs()));
