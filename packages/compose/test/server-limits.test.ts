@@ -79,3 +79,26 @@ test.each([
 ])('the remaining limit %# is named with its line', (keys, more, error) => {
   expect(converted(keys, more).errors).toEqual([expect.stringMatching(error)]);
 });
+
+const servicesText = (all: readonly string[], keys = 'image: web') =>
+  `services:\n${all.map((name) => `  ${name}: {${keys}}\n`).join('')}`;
+const tooMany = (count: number) =>
+  `expected at most 200 services in a stack, got ${count}; split it into several stacks`;
+
+test('a stack may have 200 services, and an override of one is not a further service', () => {
+  const texts = { 'compose.yaml': servicesText(names(200, 's')), 'more.yaml': servicesText(['s7']) };
+  const { errors, stack } = convert(texts, { files: Object.keys(texts) });
+  expect([errors, stack.services.length]).toEqual([[], 200]);
+});
+
+test('too many services are the only error, with their number and the first one beyond the limit', () => {
+  const { errors } = convert(servicesText(names(2_000, 's'), 'unknown: 1, extends: {file: gone.yaml, service: a}'));
+  expect(errors).toEqual([`compose.yaml:202:3: services.s200: ${tooMany(2_000)}`]);
+});
+
+test('the services of included files and of other profiles count too', () => {
+  const included = names(300, 's').map((name) => [`${name}.yaml`, servicesText([name])]);
+  const own = `include: [${included.map(([path]) => path)}]\n${servicesText(['tool'], 'image: a, profiles: [tools]')}`;
+  const { errors } = convert({ 'compose.yaml': own, ...Object.fromEntries(included) });
+  expect(errors).toEqual([`s199.yaml:2:3: services.s199: ${tooMany(301)}`]);
+});

@@ -48,3 +48,9 @@ test.each([
 ])('the file %j has the name %j', (own, name) => {
   expect(projectNameOf({ text: own, variables })).toBe(name);
 });
+
+test('a file with too many services is refused with their number', () => {
+  const text = `services:\n${Array.from({ length: 201 }, (_, at) => `  s${at}: {image: a}\n`).join('')}`;
+  const { errors, stack } = convertSingleFile({ text, stack: 'shop', namespace: 'shop', variables: new Map() });
+  expect([stack, errors.map(({ message }) => message)]).toEqual([undefined, [expect.stringMatching(/200.* got 201/)]]);
+});

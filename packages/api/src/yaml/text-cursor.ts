@@ -128,15 +128,31 @@ function hintAbout(text: string, position: number): string {
 }
 
 export function positionIn(text: string, position: number): TextPosition {
-  let line = 1;
-  let lineStart = 0;
-  for (let at = 0; at < position; at++) {
+  return positionsIn(text)(position);
+}
+
+/** For many positions in one text, which is searched for its line breaks once, at the first call. */
+export function positionsIn(text: string): (position: number) => TextPosition {
+  let lineStarts: readonly number[] | undefined;
+  return (position) => {
+    lineStarts ??= lineStartsOf(text);
+    let [low, high] = [0, lineStarts.length - 1];
+    while (low < high) {
+      const middle = (low + high + 1) >> 1;
+      if ((lineStarts[middle] ?? 0) <= position) low = middle;
+      else high = middle - 1;
+    }
+    return { line: low + 1, column: position - (lineStarts[low] ?? 0) + 1 };
+  };
+}
+
+function lineStartsOf(text: string): readonly number[] {
+  const starts = [0];
+  for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
-    if (code !== lineFeed && (code !== carriageReturn || text.charCodeAt(at + 1) === lineFeed)) continue;
-    line++;
-    lineStart = at + 1;
+    if (code === lineFeed || (code === carriageReturn && text.charCodeAt(at + 1) !== lineFeed)) starts.push(at + 1);
   }
-  return { line, column: position - lineStart + 1 };
+  return starts;
 }
 
 /** Truncates a text for an error message. */

@@ -1,6 +1,6 @@
 import { NodeReader, unexpectedContent } from './node-reader.ts';
 import { type PlainForm, PlainValues } from './plain-value.ts';
-import { positionIn, TextCursor, type TextPosition, YamlError } from './text-cursor.ts';
+import { positionIn, positionsIn, TextCursor, type TextPosition, YamlError } from './text-cursor.ts';
 import { type YamlBounds, YamlBudget, type YamlNode } from './yaml-node.ts';
 
 /** One document of a YAML text. */
@@ -30,6 +30,7 @@ export function readYaml(text: string, bounds: YamlBounds, plain: PlainForm = 't
   // One budget for the source, and one for the result of expanding aliases.
   const [written, meant] = [new YamlBudget(bounds), new YamlBudget(bounds)];
   const documents: YamlDocument[] = [];
+  const placeAt = positionsIn(text);
   for (;;) {
     cursor.skip();
     while (cursor.column === 0 && cursor.text[cursor.position] === '%') {
@@ -47,18 +48,18 @@ export function readYaml(text: string, bounds: YamlBounds, plain: PlainForm = 't
     const isObject = node.kind === 'map' && text[node.start] === '{';
     if (!cursor.isAtDocumentEnd() && !(isObject && text[cursor.position] === '{')) cursor.fail(unexpectedContent);
     const isNothing = node.kind === 'text' && node.isPlain && node.text === '' && node.tag === undefined;
-    if (!isNothing) documents.push(documentOf(node, new PlainValues(cursor, meant, plain), text));
+    if (!isNothing) documents.push(documentOf(node, new PlainValues(cursor, meant, plain), placeAt));
   }
 }
 
-function documentOf(node: YamlNode, values: PlainValues, text: string): YamlDocument {
+function documentOf(node: YamlNode, values: PlainValues, placeAt: (position: number) => TextPosition): YamlDocument {
   const value = values.valueOf(node);
   return {
     value,
     root: node,
-    duplicates: values.duplicates.map(({ start, ...named }) => ({ ...named, place: positionIn(text, start) })),
-    placeOf: (fieldPath) => positionIn(text, startOf(node, fieldPath)),
-    placeOfNode: ({ start }) => positionIn(text, start),
+    duplicates: values.duplicates.map(({ start, ...named }) => ({ ...named, place: placeAt(start) })),
+    placeOf: (fieldPath) => placeAt(startOf(node, fieldPath)),
+    placeOfNode: ({ start }) => placeAt(start),
   };
 }
 

@@ -13,11 +13,14 @@ export function warnOfDifferences(
   storage: StackStorage,
 ): void {
   const { cluster, problems, repeatsWarnings } = storage.conversion;
-  const deployed = repeatsWarnings ? [] : [...(cluster?.workloads.values() ?? [])].map(({ workload }) => workload);
-  const converted = services.flatMap((service) => convertedService(service, workloads, storage) ?? []);
+  const live = repeatsWarnings ? [] : [...(cluster?.workloads.values() ?? [])].map(({ workload }) => workload);
+  const [deployed, wanted] = [containersOf(live), containersOf(workloads)];
+  const converted = services.flatMap(
+    (service) => convertedService(service, wanted.get(objectName(service.name)), storage) ?? [],
+  );
   for (const [id, difference] of Object.entries(differences))
     for (const service of converted) {
-      if (isKnown(difference, service, containerOf(service, deployed))) continue;
+      if (isKnown(difference, service, deployed.get(objectName(service.name)))) continue;
       const { berth, compose, isDanger, places, topic } = difference;
       for (const at of places(service))
         problems.warn(
@@ -32,18 +35,19 @@ function isKnown({ shows }: Difference, wanted: ServiceContainer, deployed: Serv
   return shows !== undefined && deployed !== undefined && (shows(deployed) || !shows(wanted));
 }
 
-function containerOf({ name }: ComposeService, workloads: readonly Workload[]): ServiceContainer | undefined {
-  return workloads
-    .flatMap((workload) => (templateOf(workload).spec?.containers ?? []).map((container) => ({ container, workload })))
-    .find(({ container }) => container.name === objectName(name));
+/** By name. Of two with the same name, the first counts. */
+function containersOf(workloads: readonly Workload[]): ReadonlyMap<string, ServiceContainer> {
+  const all = workloads.flatMap((workload) =>
+    (templateOf(workload).spec?.containers ?? []).map((container) => ({ container, workload })),
+  );
+  return new Map(all.toReversed().map((each) => [each.container.name, each]));
 }
 
 function convertedService(
   service: ComposeService,
-  workloads: readonly Workload[],
+  found: ServiceContainer | undefined,
   storage: StackStorage,
 ): ConvertedService | undefined {
-  const found = containerOf(service, workloads);
   if (found === undefined) return undefined;
   const { volumes = [] } = templateOf(found.workload).spec ?? {};
   const mounts = storage.mountsOf(service.name).map((mount) => {

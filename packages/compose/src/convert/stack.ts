@@ -162,9 +162,10 @@ export function stackOf(given: Conversion): Stack {
   }
   // The checks above need the values themselves.
   const hides = problems.errors.length === 0 && conversion.cluster?.lacksPrivateValues !== true;
+  const byContainer = Map.groupBy(hides ? services : [], ({ name }) => objectName(name));
   const finished = converted.map((each) => {
     const { secrets, workload } = withPrivateValues(withCopyRun(each.workload, copySettings), (container) => {
-      const service = services.find(({ name }) => hides && objectName(name) === container);
+      const service = byContainer.get(container)?.[0];
       return service && writtenTexts(service, conversion);
     });
     return { secrets, service: { ...each, workload } };

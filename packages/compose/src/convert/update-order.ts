@@ -53,6 +53,7 @@ export function outageOf(service: OrderedService, context: OrderContext): Outage
   const isChosen =
     choosesUpdateOrder(fields) || fields.fields('deploy')?.fields('update_config')?.has('failure_action');
   if (isChosen || !(workload.kind === 'DaemonSet' || isSingle(workload))) return undefined;
+  if (!isRouted && !isBehind) return undefined;
   const found = obstacleOf(service, context);
   const isOwnProgram = isBehind && fields.has('build') && found === undefined;
   const obstacle = isOwnProgram && !isRouted ? { cause: 'has no host name of its own', unless: mayRunTwice } : found;
@@ -91,8 +92,7 @@ function obstacleOf(service: OrderedService, context: OrderContext): Obstacle | 
       'has `max_replicas_per_node`',
   ].find((each) => each !== false);
   if (cause !== undefined) return { cause };
-  const peers = peersOf(service, context).map((each) => each.workload);
-  const path = ownPath(workload, peers);
+  const path = ownPath(workload, () => peersOf(service, context).map((each) => each.workload));
   if (path !== undefined)
     return {
       cause: `is the only one that writes to ${path}`,
@@ -106,7 +106,7 @@ function allowsSuccessor(service: OrderedService, context: OrderContext): boolea
   const deployed = ({ name }: OrderedService) => context.conversion.cluster?.workloads.get(objectName(name))?.workload;
   const before = deployed(service);
   if (before === undefined) return true;
-  const peers = peersOf(service, context).flatMap((each) => deployed(each) ?? []);
+  const peers = () => peersOf(service, context).flatMap((each) => deployed(each) ?? []);
   return before.kind === 'Deployment' && !usesNodePorts(before) && ownPath(before, peers) === undefined;
 }
 
@@ -116,12 +116,14 @@ function usesNodePorts(workload: Workload): boolean {
 }
 
 /** A path whose data neither another replica nor one of the `peers` writes. */
-function ownPath(workload: Workload, peers: readonly Workload[]): string | undefined {
+function ownPath(workload: Workload, peers: () => readonly Workload[]): string | undefined {
   if (workload.kind === 'Deployment' && !isSingle(workload)) return undefined;
-  const shared = peers.flatMap((each) => writtenMounts(templateOf(each).spec));
+  const own = writtenMounts(templateOf(workload).spec);
+  if (own.length === 0) return undefined;
+  const shared = peers().flatMap((each) => writtenMounts(templateOf(each).spec));
   const isShared = ({ data, subPath }: (typeof shared)[number]): boolean =>
     shared.some((each) => each.data === data && each.subPath === subPath);
-  return writtenMounts(templateOf(workload).spec).find((each) => !isShared(each))?.path;
+  return own.find((each) => !isShared(each))?.path;
 }
 
 /** The other services that keep running the same code. A backup program beside a database does not share its data. */
@@ -132,9 +134,8 @@ function peersOf(service: OrderedService, { all, builds, conversion }: OrderCont
     const file = each.fields.fields('build')?.text('dockerfile') ?? 'Dockerfile';
     return build === undefined ? name : JSON.stringify([build.context, build.dockerfile ?? file]);
   };
-  return all.filter(
-    (each) => each !== service && codeOf(each) === codeOf(service) && keepsRunning(each, conversion.cluster),
-  );
+  const code = codeOf(service);
+  return all.filter((each) => each !== service && codeOf(each) === code && keepsRunning(each, conversion.cluster));
 }
 
 /** Without `restart`, only the cluster shows that a service is no script. */

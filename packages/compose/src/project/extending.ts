@@ -12,15 +12,21 @@ interface Reference {
   readonly service: string;
 }
 
+interface ExtendingContext extends ReadingContext {
+  /** By path, the services of the other files that have been read. */
+  readonly read: Map<string, MapValue>;
+}
+
 /** Resolves `extends` for every service. The base service may be in this file, an included file or another file. */
 export function withExtensions(file: MapValue, name: string, context: ReadingContext, included: MapValue): MapValue {
   const services = file.entries.get('services');
   if (services?.kind !== 'map') return file;
   const outer = included.entries.get('services');
   const known = outer?.kind === 'map' ? mergedMaps(outer, services) : services;
+  const extending = { ...context, read: new Map() };
   const extended = [...services.entries].map(([service, value]): [string, ComposeValue] => [
     service,
-    value.kind === 'map' ? resolveExtends(value, known, [{ file: name, service }], context) : value,
+    value.kind === 'map' ? resolveExtends(value, known, [{ file: name, service }], extending) : value,
   ]);
   return { ...file, entries: new Map([...file.entries, ['services', mapValue(services.at, extended)]]) };
 }
@@ -29,7 +35,7 @@ function resolveExtends(
   service: MapValue,
   services: MapValue,
   chain: readonly Reference[],
-  context: ReadingContext,
+  context: ExtendingContext,
 ): MapValue {
   const { problems } = context;
   const wanted = new Fields(service, problems).fields('extends');
@@ -48,7 +54,8 @@ function resolveExtends(
     problems.error(wanted.value.at, `services extend each other in a cycle: ${names}`);
     return own;
   }
-  const others = file === here ? services : servicesOf(file, wanted.at('file'), context);
+  const others = file === here ? services : (context.read.get(file) ?? servicesOf(file, wanted.at('file'), context));
+  if (file !== here && others !== undefined) context.read.set(file, others);
   const base = others?.entries.get(name);
   if (base?.kind !== 'map') {
     if (others !== undefined) problems.error(wanted.at('service'), `${file} has no service ${JSON.stringify(name)}`);

@@ -40,7 +40,7 @@ export interface Project {
   readonly serviceVariables?: ServiceVariables | undefined;
   /** The project directory, absolute or relative to the working directory. */
   readonly dir: string;
-  /** False when a file is missing or has a syntax error: whatever else is wrong may only follow from that. */
+  /** False after a missing file, a syntax error or too many services: whatever else is wrong may only follow from that. */
   readonly isComplete: boolean;
   readonly sources: ProjectSources;
   /** The project's files, in which stored settings replace the environment files. */
@@ -63,6 +63,11 @@ export interface ProjectSources extends Pick<ProjectLocation, 'paths' | 'envFile
 
 /** The maximum depth of `include`. */
 const includesMax = 20;
+/**
+ * The services of all files and profiles; a larger project is refused before any work for a service. The policy of each
+ * service names its peers, and 200 times 200 names fit into the limit of a namespace's network policies.
+ */
+const servicesMax = 200;
 
 export function loadProject(request: ProjectRequest, files: ProjectFiles, problems: Problems): Project {
   const location = locateProject(request, { files, problems, variables: request.environment });
@@ -84,12 +89,16 @@ export function loadProject(request: ProjectRequest, files: ProjectFiles, proble
     settings && stored
       ? withSettingsFiles(settings, { ...place, variables: stored.variables, local: envFiles })
       : files;
-  const part: Part = { paths, dir, depth: 0, unread: new Set(), envFiles: [] };
+  const part: Part = { paths, dir, depth: 0, unread: new Set(), envFiles: [], services: new Map() };
   const unused = settingsFor(() => ({ files: [], named: [], secret: [] }));
-  const top = new Fields(
-    loadWhole(part, { files: filesWith(unused), problems, variables, serviceVariables }),
-    problems,
-  );
+  const whole = loadWhole(part, { files: filesWith(unused), problems, variables, serviceVariables });
+  const excess = [...part.services.values()][servicesMax];
+  if (excess !== undefined)
+    problems.error(
+      excess,
+      `expected at most ${servicesMax} services in a stack, got ${part.services.size}; split it into several stacks`,
+    );
+  const top = new Fields(excess === undefined ? whole : mapValue(whole.at, []), problems);
   const bare = bareVariables(top);
   const named = [...usedVariables, ...bare];
   for (const name of bare) if (location.variables.get(name) === undefined) unsetVariables.add(name);
@@ -103,7 +112,7 @@ export function loadProject(request: ProjectRequest, files: ProjectFiles, proble
   if (settings !== undefined) warnOfSharedSecrets(settings, problems);
   return {
     ...{ top, services, inactive, variables, serviceVariables, dir, place, settings, uses },
-    isComplete: paths.length > 0 && part.unread.size === 0,
+    isComplete: paths.length > 0 && part.unread.size === 0 && excess === undefined,
     sources: { paths, envFiles, isChosen, profiles, usedVariables, unsetVariables, ...(stored && { stored }) },
     files: filesWith(settings),
   };
@@ -149,6 +158,8 @@ interface Part {
   readonly unread: Set<string>;
   /** Collects the environment files of included projects. */
   readonly envFiles: FileUse[];
+  /** Collects the names of the services. Beyond `servicesMax`, further files are only counted. */
+  readonly services: Map<string, Origin>;
 }
 
 /** Each file is merged over what it includes, and later files over earlier ones. */
@@ -158,7 +169,10 @@ function loadWhole(part: Part, context: ReadingContext): MapValue {
     const file = readComposeFile(path, part.dir, context, part.asked ?? wholeFile(path));
     if (file === undefined) part.unread.add(path);
     else {
+      const services = file.entries.get('services');
+      for (const [name, { at }] of services?.kind === 'map' ? services.entries : []) part.services.set(name, at);
       const included = includedBy(file, part, context);
+      if (part.services.size > servicesMax) continue;
       whole = mergedFiles(mergedFiles(whole, included), withExtensions(file, path, context, included));
     }
   }
@@ -190,7 +204,7 @@ function includedBy(file: MapValue, part: Part, context: ReadingContext): MapVal
     const inner = { ...part, paths, dir, depth: part.depth + 1, asked: item.at };
     const { at, entries } = loadWhole(inner, { ...context, variables });
     const members = [...entries].filter(([name]) => sections.has(name));
-    result = mergedFiles(mapValue(at, members), result);
+    if (part.services.size <= servicesMax) result = mergedFiles(mapValue(at, members), result);
   }
   return result;
 }

@@ -32,10 +32,19 @@ export function withInlineValues<T extends Container>(container: T, objects: rea
   return { ...(inline as T), env };
 }
 
+/** A review looks up the Secrets of every service in the same list. */
+const indexes = new WeakMap<readonly ApiObject[], ReadonlyMap<string | undefined, readonly Secret[]>>();
+
+function secretNamed(objects: readonly ApiObject[], name: string | undefined): Secret | undefined {
+  const secrets = () => objects.filter((each): each is Secret => each.kind === 'Secret');
+  const index = indexes.get(objects) ?? Map.groupBy(secrets(), ({ metadata }) => metadata.name);
+  indexes.set(objects, index);
+  return index.get(name)?.[0];
+}
+
 /** A plan for some services has only the plain Secret of the others, which has the content in use. */
 function importedValues({ envFrom = [], name }: Container, objects: readonly ApiObject[]): ReadonlyMap<string, string> {
-  const named = (wanted: string | undefined) =>
-    objects.find((each): each is Secret => each.kind === 'Secret' && each.metadata.name === wanted);
+  const named = (wanted: string | undefined) => secretNamed(objects, wanted);
   const entries = envFrom.flatMap(({ secretRef }) =>
     Object.entries((named(secretRef?.name) ?? named(variablesSecretName(name)))?.data ?? {}),
   );

@@ -144,8 +144,8 @@ function presentPodTest(
 ): (pod: Pod) => boolean {
   if (kind === 'Job' || kind === 'CronJob') return () => true;
   if (kind === 'Deployment') {
-    const present = replicaSets.filter((set) => deepEqual(comparable(set.spec.template), comparable(spec.template)));
-    return (pod) => present.some((set) => set.metadata.labels?.[hashLabel] === pod.metadata.labels?.[hashLabel]);
+    const wanted = comparable(spec.template);
+    return (pod) => replicaSets.some((set) => isOf(set, pod) && deepEqual(comparable(set.spec.template), wanted));
   }
   const isSeen = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
   if (kind === 'StatefulSet') return (pod) => isSeen && pod.metadata.labels?.[revisionLabel] === status?.updateRevision;

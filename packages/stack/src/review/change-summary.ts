@@ -31,18 +31,20 @@ export interface StackChange {
 export function stackChanges({ objects: before }: RunningStack, planned: PlannedStack): readonly StackChange[] {
   const { objects: after, written } = planned;
   const changed = [...before, ...after].filter((each) => written.has(contentKey(each)));
-  const named = (all: readonly ApiObject[], { metadata }: Workload) =>
-    all.filter(isWorkload).find((each) => each.metadata.name === metadata.name);
+  const byName = (all: readonly ApiObject[]) => Map.groupBy(all.filter(isWorkload), ({ metadata }) => metadata.name);
+  const [old, next, both] = [byName(before), byName(after), [...after, ...before]];
+  const changedBy = Map.groupBy(changed, serviceOf);
   const whole = (action: 'added' | 'removed', { metadata }: Workload) => ({
     action,
     subject: `service ${planned.names?.get(metadata.name) ?? metadata.name}`,
   });
   const services = [
     ...after.filter(isWorkload).flatMap((workload) => {
-      const deployed = named(before, workload);
-      return deployed ? (serviceChange(deployed, workload, planned, changed, before) ?? []) : whole('added', workload);
+      const deployed = old.get(workload.metadata.name)?.[0];
+      const own = changedBy.get(workload.metadata.name ?? '') ?? [];
+      return deployed ? (serviceChange(deployed, workload, planned, own, both) ?? []) : whole('added', workload);
     }),
-    ...before.filter(isWorkload).flatMap((each) => (named(after, each) ? [] : whole('removed', each))),
+    ...before.filter(isWorkload).flatMap((each) => (next.has(each.metadata.name) ? [] : whole('removed', each))),
   ];
   // The networks follow the services that come and go.
   const hasNewNetworks = changed.some(isPolicy) && services.every(({ action }) => action === 'changed');
@@ -56,21 +58,20 @@ export function stackChanges({ objects: before }: RunningStack, planned: Planned
 function serviceChange(
   deployed: Workload,
   workload: Workload,
-  { kept, names, objects }: PlannedStack,
+  { kept, names }: PlannedStack,
   changed: readonly ApiObject[],
-  running: readonly ApiObject[],
+  objects: readonly ApiObject[],
 ): StackChange | undefined {
   const { name = '' } = workload.metadata;
-  const own = changed.filter((each) => serviceOf(each) === name && !isContent(each) && !isLogin(each));
+  const own = changed.filter((each) => !isContent(each) && !isLogin(each));
   const [before, after] = [deployed, workload].map((each) => valuesAt(each, 'spec.replicas')[0]);
   const isSame = deployed.kind === workload.kind && kept.has(name);
   const verb = { Job: 'runs again', CronJob: 'changes for its next run' }[workload.kind as string] ?? 'restarts';
   const isSkipped = workload.kind === 'Job' && workload.spec?.completions === 0;
-  const update = isSkipped
-    ? 'changes, but does not run'
-    : `${verb}: ${restartCauses(deployed, workload, [...objects, ...running]).join(', ')}`;
+  const update = () =>
+    isSkipped ? 'changes, but does not run' : `${verb}: ${restartCauses(deployed, workload, objects).join(', ')}`;
   const notes = [
-    isSame ? kept.get(name) : update,
+    isSame ? kept.get(name) : update(),
     before !== undefined && after !== undefined && before !== after && `${before} → ${after} replicas`,
     own.some(isRouting) && 'its routes change',
   ].filter((note) => typeof note === 'string');
