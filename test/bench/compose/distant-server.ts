@@ -10,17 +10,37 @@ import { composeProgram } from '../../long/compose/orchestrators.ts';
 import { BareMachines } from '../../system/support/bare-machines.ts';
 import { root } from '../../system/support/command.ts';
 import { quoted } from './contenders.ts';
-import { imageMegabytes, prepareMachines, roundTripMs } from './laptop-and-server.ts';
+import { baseImage, prepareMachines, roundTripMs, uplinkMbit } from './laptop-and-server.ts';
+
+const titles = {
+  first: 'first deploy',
+  known: 'first deploy, with the base image on the server',
+  runner: 'one changed file, on a new runner',
+  unchanged: 'no change',
+  variable: 'one changed variable',
+  file: 'one changed file',
+  visitor: "a visitor's longest wait",
+  exec: '`exec`',
+} as const;
+type Step = keyof typeof titles;
 
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
     /** The `berth` command of another checkout, which deploys to the same server. */
     baseline: { type: 'string' },
-    'no-large-image': { type: 'boolean', default: false },
+    steps: { type: 'string', default: Object.keys(titles).join(',') },
+    /** The size of the base image. */
+    megabytes: { type: 'string', default: '400' },
+    /** The laptop's engine runs in another network namespace. */
+    vm: { type: 'boolean', default: false },
   },
 });
-if (!/^[1-9]\d*$/.test(values.rounds)) throw new Error(`--rounds: expected a positive number, got ${values.rounds}`);
+for (const flag of ['rounds', 'megabytes'] as const)
+  if (!/^[1-9]\d*$/.test(values[flag])) throw new Error(`--${flag}: expected a positive number, got ${values[flag]}`);
+const chosen = values.steps.split(',');
+if (!chosen.every((step): step is Step => Object.hasOwn(titles, step)))
+  throw new Error(`--steps: expected some of ${Object.keys(titles).join(',')}, got ${values.steps}`);
 
 const pollMs = 25;
 /** A version that does not answer within this time fails the benchmark. */
@@ -31,6 +51,7 @@ interface Contender {
   readonly hasProxy: boolean;
   up(project: string, file: string): string;
   exec(project: string): string;
+  down(project: string): string;
 }
 
 const compose = `DOCKER_CONTEXT=server ${(await composeProgram()).map(quoted).join(' ')}`;
@@ -39,6 +60,7 @@ const berthWith = (name: string, program: string): Contender => ({
   hasProxy: true,
   up: (project, file) => `${quoted(program)} stack deploy ${project} -c ${file}`,
   exec: (project) => `${quoted(program)} stack exec ${project} web`,
+  down: (project) => `${quoted(program)} stack rm ${project} --volumes`,
 });
 const contenders: readonly Contender[] = [
   berthWith('Berth', `${root}berth`),
@@ -48,6 +70,7 @@ const contenders: readonly Contender[] = [
     hasProxy: false,
     up: (project, file) => `${compose} -p ${project} -f ${file} up -d --build --wait`,
     exec: (project) => `${compose} -p ${project} exec -T web`,
+    down: (project) => `${compose} -p ${project} down`,
   },
 ];
 
@@ -58,13 +81,13 @@ interface Timing {
 }
 
 await using directory = await temporaryDirectory('compose-bench');
-await using machines = new BareMachines(2);
+await using machines = new BareMachines(values.vm ? 3 : 2);
 const stopped = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stopped.abort());
 process.stderr.write('preparing a laptop and a server\n');
 await machines.boot();
-const sizes = values['no-large-image'] ? [imageMegabytes.usual] : Object.values(imageMegabytes);
-const laptop = await prepareMachines(machines, directory.path, sizes);
+const setting = { megabytes: Number(values.megabytes), hasVirtualMachine: values.vm };
+const { laptop, server } = await prepareMachines(machines, directory.path, setting);
 
 /** Empty unless the status is 200. The requests bypass the delay. */
 function pageAt(port: number, timeoutMs: number, host = 'server'): Promise<string> {
@@ -92,12 +115,16 @@ class Project {
     this.#file = file;
   }
 
-  async start(megabytes: number): Promise<this> {
-    await laptop(`cp -r ${quoted(join(import.meta.dirname, 'distant-shop'))} ${this.#name}
-sed -i 's/large:[0-9]*/large:${megabytes}/' ${this.#name}/Dockerfile`);
-    const { endSeconds = 0 } = await this.deploy('code');
-    process.stderr.write(`${this.#name}: first deploy: ${endSeconds.toFixed(1)} s\n`);
-    return this;
+  async start(): Promise<Timing> {
+    await laptop(`cp -r ${quoted(join(import.meta.dirname, 'distant-shop'))} ${this.#name}`);
+    return await this.deploy('code');
+  }
+
+  /** Also removes its images from the server, so that only those of other projects hold the base image's layers. */
+  async remove(): Promise<void> {
+    await laptop(`cd ${this.#name}; ${this.#contender.down(this.#name)}`);
+    await server(`timeout 60 sh -c 'while docker ps --all | grep -q ${this.#name}; do sleep 0.2; done'
+docker images | awk '$1 ~ /${this.#name}/ { print $3 }' | sort -u | xargs -r docker rmi --force`);
   }
 
   async deploy(change?: 'variable' | 'code'): Promise<Timing> {
@@ -148,37 +175,63 @@ echo ${this.#name}-${code} >code`);
 
 /** A new runner has the base image, but no earlier build, cache or SSH connection. */
 async function forgetDeploys(): Promise<void> {
-  await laptop(`docker images --format '{{.Repository}}:{{.Tag}}' | grep -v '^berth.test/\\|<none>' | xargs -r docker rmi >/dev/null
+  await laptop(`docker images --format '{{.Repository}}:{{.Tag}}' | grep -v '^${baseImage}\\|<none>' | xargs -r docker rmi >/dev/null
 for socket in $(find /run /tmp/berth-ssh-* -maxdepth 4 -type s \\( -name 'compose-*' -o -path '/run/cache/*' \\) 2>/dev/null); do
   ssh -S "$socket" -O exit server 2>/dev/null || true
 done
 rm -rf /run/cache`);
 }
 
-const stepsOf = new Map<Contender, Readonly<Record<string, () => Promise<Timing>>>>();
-for (const contender of contenders) {
-  const shop = await new Project(contender, 'shop').start(imageMegabytes.usual);
-  const site = await new Project(contender, 'site', 'site.yaml').start(imageMegabytes.usual);
-  const large = sizes.length > 1 && (await new Project(contender, 'large').start(imageMegabytes.large));
-  stepsOf.set(contender, {
-    'one changed file, on a new runner': () => forgetDeploys().then(() => shop.deploy('code')),
-    'no change': () => shop.deploy(),
-    'one changed variable': () => shop.deploy('variable'),
-    'one changed file': () => shop.deploy('code'),
-    ...(large && { 'one changed file, in an image of 2 GB': () => large.deploy('code') }),
-    "a visitor's longest wait": () => site.longestWait(),
-    '`exec`': () => shop.exec(),
-  });
+/** The pull of the base image is part of a first deploy. */
+async function forgetBase(): Promise<void> {
+  await server(`docker images | awk '$1 ~ /\\/base$/ { print $3 }' | sort -u | xargs -r docker rmi --force
+docker builder prune --all --force`);
 }
 
+let newProjects = 0;
+
+async function firstDeploy(contender: Contender): Promise<Timing> {
+  const project = new Project(contender, `new-${++newProjects}`);
+  const timing = await project.start();
+  await project.remove();
+  return timing;
+}
+
+const projects = new Map<string, Project>();
+
+async function running(contender: Contender, file = 'compose.yaml'): Promise<Project> {
+  const key = `${contender.name} ${file}`;
+  const project = projects.get(key) ?? new Project(contender, file.replace('.yaml', ''), file);
+  if (!projects.has(key)) await project.start();
+  projects.set(key, project);
+  return project;
+}
+
+const steps: Readonly<Record<Step, (contender: Contender) => Promise<Timing>>> = {
+  first: (contender) => forgetBase().then(() => firstDeploy(contender)),
+  known: (contender) => server(`docker pull ${baseImage}`).then(() => firstDeploy(contender)),
+  async runner(contender) {
+    const project = await running(contender);
+    await forgetDeploys();
+    return await project.deploy('code');
+  },
+  unchanged: async (contender) => (await running(contender)).deploy(),
+  variable: async (contender) => (await running(contender)).deploy('variable'),
+  file: async (contender) => (await running(contender)).deploy('code'),
+  visitor: async (contender) => (await running(contender, 'site.yaml')).longestWait(),
+  exec: async (contender) => (await running(contender)).exec(),
+};
+
 const results: (Timing & { readonly contender: Contender; readonly step: string })[] = [];
-for (let round = 1; round <= Number(values.rounds); round++)
-  for (const [contender, steps] of stepsOf)
-    for (const [step, measure] of Object.entries(steps)) {
-      const timing = await measure();
-      results.push({ ...timing, contender, step });
-      process.stderr.write(`${contender.name}: ${step}: ${JSON.stringify(timing)}\n`);
-    }
+// First deploys precede the projects that stay, whose images would keep the base image on the server.
+for (const group of [chosen.filter((step) => step === 'first'), chosen.filter((step) => step !== 'first')])
+  for (let round = 1; round <= Number(values.rounds); round++)
+    for (const contender of contenders)
+      for (const step of group) {
+        const timing = await steps[step](contender);
+        results.push({ ...timing, contender, step: titles[step] });
+        process.stderr.write(`${contender.name}: ${titles[step]}: ${JSON.stringify(timing)}\n`);
+      }
 
 function medianCell(seconds: readonly number[]): string {
   const sorted = seconds.toSorted((one, other) => one - other);
@@ -189,8 +242,8 @@ function medianCell(seconds: readonly number[]): string {
 const columns = (['answerSeconds', 'endSeconds'] as const).flatMap((field) =>
   contenders.map((contender) => ({ contender, field })),
 );
-const titles = { answerSeconds: 'new version answers', endSeconds: 'command ends' };
-const head = ['step', ...columns.map(({ contender, field }) => `${contender.name}: ${titles[field]}`)];
+const fields = { answerSeconds: 'new version answers', endSeconds: 'command ends' };
+const head = ['step', ...columns.map(({ contender, field }) => `${contender.name}: ${fields[field]}`)];
 const body = [...Map.groupBy(results, ({ step }) => step)].map(([step, all]) => [
   step,
   ...columns.map(({ contender, field }) =>
@@ -199,5 +252,5 @@ const body = [...Map.groupBy(results, ({ step }) => step)].map(([step, all]) => 
 ]);
 for (const cells of [head, head.map(() => '---'), ...body]) process.stdout.write(`| ${cells.join(' | ')} |\n`);
 process.stdout.write(
-  `\nMedians of ${values.rounds} rounds, with a round trip of ${roundTripMs} ms and an image of ${imageMegabytes.usual} MB.\n`,
+  `\nMedians of ${values.rounds} rounds, with a round trip of ${roundTripMs} ms, an uplink of ${uplinkMbit} Mbit/s, an image of ${values.megabytes} MB, and ${values.vm ? 'an engine in another network namespace' : 'a native engine'}.\n`,
 );

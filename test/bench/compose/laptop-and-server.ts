@@ -8,30 +8,48 @@ import { importArguments, writeTestImageFiles } from '../../system/support/test-
 import { quoted, type Shell } from './contenders.ts';
 
 export const roundTripMs = 50;
-/** The sizes of the base images, which are also their tags. */
-export const imageMegabytes = { usual: 400, large: 2_000 } as const;
+export const uplinkMbit = 20;
+/** Each machine serves the same registry on its loopback, because an engine needs no certificate for that. */
+const registry = '127.0.0.1:5000';
+export const baseImage = `${registry}/base:1`;
 const relayPort = 2222;
 
+interface Setting {
+  /** The size of the base image. */
+  readonly megabytes: number;
+  /** The laptop uses the engine of a third machine, which cannot reach its loopback, as with Docker Desktop. */
+  readonly hasVirtualMachine: boolean;
+}
+
+type Shells = Readonly<Record<'laptop' | 'server', Shell>>;
+
 /**
- * Makes the first machine a laptop and the second its server, which it reaches only through SSH. Both engines get the
- * base images, as after a pull. Returns the shell of the laptop.
+ * Makes the first machine a laptop and the second its server, which it reaches only through SSH. The base image is on
+ * the laptop and in a registry near the server.
  */
 export async function prepareMachines(
   machines: BareMachines,
   directory: string,
-  sizes: readonly number[],
-): Promise<Shell> {
+  { hasVirtualMachine, megabytes }: Setting,
+): Promise<Shells> {
   const shellOf = (name: string): Shell => {
     const variables = 'unset DOCKER_HOST; export XDG_CACHE_HOME=/run/cache';
     return (commands) => machines.shell(name, `${variables}\n${commands}`);
   };
   const [laptop, server] = [shellOf('machine-1'), shellOf('machine-2')];
-  for (const size of sizes) {
-    const archive = await writeLargeImage(join(directory, String(size)), size);
-    const load = `docker ${importArguments(archive, `berth.test/large:${size}`).map(quoted).join(' ')}`;
-    await Promise.all([laptop(load), server(load)]);
-    rmSync(archive);
+  const engine = hasVirtualMachine ? shellOf('machine-3') : laptop;
+  if (hasVirtualMachine) {
+    const socket = join(directory, 'docker.sock');
+    await engine(relayCommand(socket, '/run/docker.sock', 0, Infinity));
+    await laptop(`docker context create desktop --docker host=unix://${socket}; docker context use desktop`);
   }
+  const config = join(directory, 'registry.yaml');
+  const storage = { filesystem: { rootdirectory: join(directory, 'registry') } };
+  writeFileSync(config, JSON.stringify({ version: '0.1', storage, http: { addr: registry } }));
+  for (const shell of [engine, server]) await shell(inBackground(['docker-registry', 'serve', config]));
+  const archive = await writeLargeImage(join(directory, 'base'), megabytes);
+  await engine(`docker ${importArguments(archive, baseImage).map(quoted).join(' ')}; docker push ${baseImage}`);
+  rmSync(archive);
   await server('berth server install --with-agent');
   await connect({ laptop, server }, directory, machines.addresses[1] ?? '');
   // As `berth server add` saves a server whose API port is closed.
@@ -45,7 +63,15 @@ export async function prepareMachines(
   await laptop('docker context create server --docker host=ssh://server');
   // The first command of a clone starts this build in the background.
   await run(process.execPath, [`${root}scripts/command-bundle.mjs`, `${root}node_modules/.cache/berth/command`]);
-  return laptop;
+  return { laptop, server };
+}
+
+function inBackground(words: readonly (string | number)[]): string {
+  return `setsid ${words.map((word) => quoted(String(word))).join(' ')} </dev/null >/dev/null 2>&1 &`;
+}
+
+function relayCommand(listen: string, target: string, delayMs: number, mbit: number): string {
+  return inBackground([process.execPath, join(import.meta.dirname, 'delay-program.ts'), listen, target, delayMs, mbit]);
 }
 
 /** Random bytes, so that compression helps neither program. */
@@ -58,7 +84,7 @@ async function writeLargeImage(directory: string, size: number): Promise<string>
 }
 
 /** Compose gets the shared SSH connection that Docker's manual recommends. Berth sets up its own. */
-async function connect(shells: Record<'laptop' | 'server', Shell>, directory: string, address: string): Promise<void> {
+async function connect(shells: Shells, directory: string, address: string): Promise<void> {
   const [key, hostKey, config] = [join(directory, 'key'), join(directory, 'host-key'), join(directory, 'sshd_config')];
   for (const path of [key, hostKey]) await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', path]);
   const settings = [
@@ -77,8 +103,7 @@ async function connect(shells: Record<'laptop' | 'server', Shell>, directory: st
     ...['UserKnownHostsFile /run/known_hosts', 'StrictHostKeyChecking accept-new'],
     ...['ControlMaster auto', 'ControlPath /run/compose-%C', 'ControlPersist 300'],
   ];
-  const relay = [process.execPath, join(import.meta.dirname, 'delay-program.ts'), relayPort, address, roundTripMs];
   await shells.laptop(`printf '%s\\n' 'Host server' ${options.map(quoted).join(' ')} >/etc/ssh/ssh_config
-setsid ${relay.map((word) => quoted(String(word))).join(' ')} </dev/null >/dev/null 2>&1 &
+${relayCommand(`127.0.0.1:${relayPort}`, `${address}:22`, roundTripMs, uplinkMbit)}
 ssh -o ConnectionAttempts=20 server true`);
 }
