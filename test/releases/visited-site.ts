@@ -1,13 +1,14 @@
 // Visitors of a shop in virtual time, and the request log of a node that answers them.
 import { type JsonRequest, resources } from '@berth/api';
-import { type NodeAnswer, type RequestRecord, type RequestView, requestTests, TotalsTable } from '@berth/api/requests';
+import { type NodeAnswer, type RequestRecord, type RequestView, requestTests } from '@berth/api/requests';
 import {
   historyMerge,
   recordMerge,
   summaryMerge,
 } from '../../packages/control-plane/src/rest/requests/answer-merging.ts';
 import { questionOf } from '../../packages/control-plane/src/rest/requests/request-parameters.ts';
-import { countWithoutLatency, RequestTally } from '../../packages/node-agent/src/request-log/request-tally.ts';
+import { ClientTally } from '../../packages/node-agent/src/request-log/client-tally.ts';
+import { RequestTally } from '../../packages/node-agent/src/request-log/request-tally.ts';
 import type { VirtualCluster } from '../support/commands/virtual-cluster.ts';
 import { isReady } from './observations.ts';
 
@@ -74,13 +75,13 @@ export class VisitedSite {
     const own = this.records.filter(
       (each) => each.time >= since && each.time < until && tests.every((test) => test(each)),
     );
-    const [tally, clients] = [new RequestTally(100), new TotalsTable(100)];
+    const [tally, clients] = [new RequestTally(100), new ClientTally(100)];
     for (const record of own) {
       tally.count(record, undefined);
-      countWithoutLatency(clients.of(record.client), record);
+      clients.count(record);
     }
     const records = isTail ? own.slice(-limit) : own.slice(0, limit);
-    const answer: NodeAnswer = { ...tally.tables(), clients: clients.rows(), records, hasMore: own.length > limit };
+    const answer: NodeAnswer = { ...tally.tables(), clients: clients.rows(100), records, hasMore: own.length > limit };
     const merge =
       view === 'records'
         ? recordMerge(question, undefined, nowMs)

@@ -8,10 +8,11 @@ import {
   requestTests,
   TotalsTable,
 } from '@berth/api/requests';
+import { ClientTally } from './client-tally.ts';
 import { hourMs, minuteMs, type StoredHour } from './hour-counts.ts';
 import { readRecords, timeText } from './record-lines.ts';
 import type { RequestRecorder } from './request-recorder.ts';
-import { countWithoutLatency, RequestTally } from './request-tally.ts';
+import { RequestTally } from './request-tally.ts';
 import { hourOf, type Segment } from './site-files.ts';
 import { type Site, siteName } from './site-store.ts';
 
@@ -74,22 +75,23 @@ function segmentsFor({ files: { last, segments } }: Site, question: NodeQuestion
   });
 }
 
-function selection({ endId, question }: Reading): (record: RequestRecord) => boolean {
+function selection({ endId, question }: Reading, { firstMs }: Segment): (record: RequestRecord) => boolean {
   const { afterId = 0, filter, sinceMs, untilMs } = question;
   const tests = requestTests(filter);
   const [since, until] = [timeText(sinceMs), timeText(untilMs)];
+  // The records of a segment are of one hour.
+  const hour = hourOf(firstMs);
+  const isWithin = hour >= sinceMs && hour + hourMs <= untilMs;
   return (record) =>
     record.id > afterId &&
     record.id <= endId &&
-    record.time >= since &&
-    record.time < until &&
+    (isWithin || (record.time >= since && record.time < until)) &&
     tests.every((test) => test(record));
 }
 
 async function listRecords(reading: Reading): Promise<NodeAnswer> {
   const { endId, pause, question, sites } = reading;
   const { afterId = 0, isTail, limit = 0 } = question;
-  const isSelected = selection(reading);
   // One further record shows that there are more.
   const cut = (all: RequestRecord[], count: number) => (isTail ? all.slice(-count || all.length) : all.slice(0, count));
   let records: RequestRecord[] = [];
@@ -101,6 +103,7 @@ async function listRecords(reading: Reading): Promise<NodeAnswer> {
       if (own.length > limit) break;
       await pause();
       const found: RequestRecord[] = [];
+      const isSelected = selection(reading, segment);
       readRecords(site.files.read(segment), (record) => isSelected(record) && found.push(record) > limit && !isTail);
       // The texts of a record would keep its whole segment in memory.
       const copies = JSON.parse(JSON.stringify(cut(found, limit + 1))) as RequestRecord[];
@@ -140,8 +143,7 @@ async function summarize(reading: Reading): Promise<NodeAnswer> {
   const { pause, question, sites } = reading;
   const { filter, sinceMs, untilMs } = question;
   const isFiltered = requestTests(filter).length > 0;
-  const isSelected = selection(reading);
-  const [tally, clients] = [new RequestTally(countedKeysMax), new TotalsTable(countedClientsMax)];
+  const [tally, clients] = [new RequestTally(countedKeysMax), new ClientTally(countedClientsMax)];
   const expired: MissingRecords[] = [];
   for (const site of sites) {
     const counted = new Set<number>();
@@ -157,13 +159,13 @@ async function summarize(reading: Reading): Promise<NodeAnswer> {
     for (const segment of segmentsFor(site, question)) {
       await pause();
       const isCounted = counted.has(hourOf(segment.firstMs));
-      const text = site.files.read(segment);
+      const [text, isSelected] = [site.files.read(segment), selection(reading, segment)];
       // A flood has deleted it in the meantime.
       if (text === '' && !isCounted) expired.push({ count: 1, untilMs: segment.firstMs });
       readRecords(text, (record) => {
         if (!isSelected(record)) return false;
         if (!isCounted) tally.count(record, record.release === undefined ? undefined : keyOf(record.release));
-        countWithoutLatency(clients.of(record.client), record);
+        clients.count(record);
         return false;
       });
     }

@@ -21,26 +21,42 @@ export type TallyTables = Required<Pick<NodeAnswer, 'byRelease' | 'paths' | 'rea
 const releasesMax = 200;
 /** The groups of this many paths are remembered. */
 const knownGroupsMax = 20_000;
-const knownGroups = new Map<string, string>();
+const knownPaths = new Map<string, KnownPath>();
+
+interface KnownPath {
+  readonly group: string;
+  /** Of its last request. A map finds a text that it has seen before without joining or hashing it again. */
+  last?: { readonly method: string; readonly host: string; readonly key: string };
+}
+
+function knownPath(path: string): KnownPath {
+  const known = knownPaths.get(path);
+  if (known !== undefined) return known;
+  if (knownPaths.size >= knownGroupsMax) knownPaths.clear();
+  const own = detached(path);
+  return knownPaths.getOrInsert(own, { group: pathGroup(own) });
+}
 
 export function knownGroup(path: string): string {
-  const known = knownGroups.get(path);
-  if (known !== undefined) return known;
-  if (knownGroups.size >= knownGroupsMax) knownGroups.clear();
-  const own = detached(path);
-  const group = pathGroup(own);
-  knownGroups.set(own, group);
-  return group;
+  return knownPath(path).group;
 }
 
-export function countRequest(totals: RequestTotals, request: CountedRequest): void {
-  const bucket = latencyBucket(request.latencyMs);
+function pathKey({ host, method, path }: CountedRequest): string {
+  const known = knownPath(path);
+  if (known.last?.method !== method || known.last.host !== host) {
+    const key = detached(`${method} ${host} ${known.group}`);
+    known.last = {
+      key,
+      method: key.slice(0, method.length),
+      host: key.slice(method.length + 1, -known.group.length - 1),
+    };
+  }
+  return known.last.key;
+}
+
+export function countRequest(totals: RequestTotals, { bytes, latencyMs, status }: CountedRequest): void {
+  const bucket = latencyBucket(latencyMs);
   totals.latencies[bucket] = (totals.latencies[bucket] ?? 0) + 1;
-  countWithoutLatency(totals, request);
-}
-
-/** A histogram takes most of the memory of a row. */
-export function countWithoutLatency(totals: RequestTotals, { bytes, status }: CountedRequest): void {
   const at = statusClass(status);
   totals.statuses[at] = (totals.statuses[at] ?? 0) + 1;
   totals.bytes += bytes;
@@ -58,8 +74,8 @@ export class RequestTally {
 
   /** `release` is `STACK NUMBER`. */
   count(request: CountedRequest, release: string | undefined): void {
-    const { host, method, path, reason } = request;
-    countRequest(this.#paths.of(`${method} ${host} ${knownGroup(path)}`), request);
+    const { reason } = request;
+    countRequest(this.#paths.of(pathKey(request)), request);
     if (release !== undefined) countRequest(this.#releases.of(release), request);
     if (reason !== undefined) countRequest(this.#reasons.of(reason), request);
   }
