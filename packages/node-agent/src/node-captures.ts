@@ -80,6 +80,7 @@ export function createNodeCaptures(
     suspension,
     nodeName: options.name,
     space: storage.space,
+    gate: storage.gate,
     async usersOf(names, isHostUser) {
       const mounting = await Promise.all(names.map((name) => podsMounting(commands, directories, name)));
       const onHost = containers.uids().filter((uid) => {

@@ -16,6 +16,7 @@ import {
   VolumeCaptures,
   type VolumeCapturesOptions,
 } from '../../../packages/node-agent/src/volume/capture/volume-captures.ts';
+import { VolumeGate } from '../../../packages/node-agent/src/volume/file-system/volume-gate.ts';
 import { PodDirectories } from '../../../packages/node-agent/src/volume/pod-directories.ts';
 import { hostSpace } from '../../../packages/node-agent/src/volume/space/host-space.ts';
 import type { VolumeSpace } from '../../../packages/node-agent/src/volume/space/volume-space.ts';
@@ -117,6 +118,7 @@ export function testCaptures(
     suspension: testSuspension(dataDir, pods, options),
     nodeName: 'node-1',
     space: testSpace(dataDir),
+    gate: new VolumeGate(),
     usersOf: async (names, isHostUser) => {
       const users = [...pods(names), ...pods().filter(({ pod }) => isHostUser?.(pod))];
       return {

@@ -119,6 +119,21 @@ const ways: readonly Way[] = [
     },
   },
   {
+    title: 'a capture from a prepared tree',
+    on: ['xfs'],
+    source: 'data',
+    async copy(node, source) {
+      const captures = node.use(testCaptures(node.dataDir, () => []));
+      const take = () => captures.take({ directories: ['data'], hooks: true, pauseSeconds: 60, signal });
+      sh(source, 'find . -mindepth 1 -delete; setfacl -b .');
+      await (await take())[Symbol.asyncDispose]();
+      sh(source, fill);
+      const path = node.use(await take()).pathOf('data');
+      expect(sh(path, 'ls -A ..')).toContain('.gone');
+      return path;
+    },
+  },
+  {
     title: 'a capture of a host directory',
     on: ['ext4'],
     source: '../host',

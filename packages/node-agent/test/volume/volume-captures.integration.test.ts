@@ -1,63 +1,21 @@
 // Requires: root, rsync, mkfs.xfs, mkfs.ext4, inotifywait
 
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Pod } from '@berth/api';
-import { temporaryDirectory } from '@berth/testing';
 import { describe, expect, test } from 'vitest';
-import {
-  type TestPod,
-  testCaptures,
-  testFreezer,
-  testSpace,
-} from '../../../../test/support/node-agent/capture-fixture.ts';
+import { testSpace } from '../../../../test/support/node-agent/capture-fixture.ts';
 import { hostDirectory } from '../../../../test/support/node-agent/host-directory.ts';
-import { mountLoopDisk } from '../../../../test/support/node-agent/loop-disk.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import type { CaptureRequest } from '../../src/volume/capture/capture-run.ts';
 import { VolumeClones } from '../../src/volume/capture/volume-clones.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
+import { contentOf, openNode, sh } from './capture-node.ts';
 
 const consistent = { isConsistent: true };
 const inconsistent = (text: string) => ({ isConsistent: false, reason: expect.stringContaining(text) });
-const sh = (cwd: string, script: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
-const contentOf = (path: string): string =>
-  sh(path, `{ find . -printf '%p %y %m %U %n %T@ %l\\n'; find . -type f -exec md5sum {} +; } | sort`);
-
-/** A node with the volumes `data` and `wal`, and one pod that keeps changing the times of `wal` unless it is paused. */
-async function openNode(type: 'ext4' | 'xfs', files = 'echo 1 >data/rows', sizeMiB = type === 'xfs' ? 320 : 64) {
-  await using stack = new AsyncDisposableStack();
-  const { path } = stack.use(await temporaryDirectory('captures'));
-  const volumes = join(path, 'volumes');
-  stack.use(await mountLoopDisk(volumes, type, sizeMiB));
-  sh(volumes, `mkdir data wal; ${files}`);
-  const annotations: Record<string, string> = {};
-  const containers = new Map([['db', 'id']]);
-  const pods: TestPod[] = [{ pod: { metadata: { name: 'db', annotations } } as unknown as Pod, containers }];
-  const on = { paused: (): unknown => undefined, running: (): unknown => undefined };
-  const states: string[] = [];
-  const freezer = testFreezer((_id, state) => {
-    states.push(state);
-    return on[state]();
-  });
-  let isIdle = false;
-  const captures = testCaptures(path, () => pods, { freezer });
-  stack.use(setInterval(() => isIdle || states.at(-1) === 'paused' || utimesSync(join(volumes, 'wal'), 1, 1), 1));
-  const { signal } = new AbortController();
-  return Object.assign(stack.move(), {
-    ...{ containers, freezer, on, pods, states, volumes },
-    idle() {
-      isIdle = true;
-    },
-    hook(phase: string, script: string) {
-      annotations[`${phase}-backup.berth.dev/db`] = JSON.stringify(['sh', '-c', `cd ${volumes}; ${script}`]);
-    },
-    take: (request: Partial<CaptureRequest> = {}) =>
-      captures.take({ directories: ['data', 'wal'], pauseSeconds: 60, signal, ...request }),
-  });
-}
 
 describe.each([
   ['ext4', 'Staging'],
@@ -161,7 +119,7 @@ line'; seq 2000 | split -l 1 -a 3 - many/; for name in a/f b/f rows gone tree/de
     await using capture = await node.take({ hooks: true });
     expect(capture).toMatchObject({ method: 'Reflink', consistency: consistent });
     expect(contentOf(capture.pathOf('data'))).toBe(expected);
-    expect([node.states.length / 2, existsSync(join(work, '.shape'))]).toEqual([pauses, compares]);
+    expect([node.states.length / 2, existsSync(join(work, '.new'))]).toEqual([pauses, compares]);
     expect(unchangedCopy()).toBe(clonedAtMs);
   });
 

@@ -15,15 +15,21 @@ import { type HostSource, hostView } from './host-view.ts';
 /** A later write can leave the times of a file unchanged if they are younger than this. Some file systems count seconds. */
 export const timestampMarginMs = 1_100;
 
+const entry = String.raw`'%y %k %i %C@ %P\0'`;
+
+/** What a volume and its clone have in common. */
+const shapeTo = (file: string): string =>
+  String.raw`\( -type d -fprintf ${file} 'd 0 0 %P\0' -o -fprintf ${file} '%y %s %T@ %P\0' \)`;
+
 /**
  * Lists every entry with its inode and change time, which a pod cannot set. `.settled` omits the entries that changed
- * after `$recent`, and `.stale` has those that the copy may lack.
+ * after `$recent`, and `.stale` has those that the copy may lack. `.links` has the files with several names.
  */
-const list = (more = ''): string => String.raw`
+const list = String.raw`
 [ "$mode" = paused ] || sync -f "$content"
-entry='%y %k %i %C@ %P\0'
 complete=1
-find "$source/" -xdev ${more} -fprintf .all "$entry" ! -newerct "$recent" -fprintf .settled "$entry" || complete=0
+find "$source/" -xdev ${shapeTo('.shape')} \( -type d -o -links 1 -o -fprintf .links '%i/%P\0' \) \
+  -fprintf .all ${entry} ! -newerct "$recent" -fprintf .settled ${entry} || complete=0
 for list in .all .settled; do sort -z -S 32M -T . -o $list $list; done
 touch .copied-all .copied-settled
 comm -z -23 .all .copied-settled >.stale
@@ -33,7 +39,7 @@ comm -z -23 .all .copied-settled >.stale
  * Prints the KiB of all and of stale entries, the bytes of `.stale`, and 1 if the list is as it was before the copy.
  * It syncs first, because a write through a memory map updates the times only if its page was clean.
  */
-const scan = String.raw`${list()}
+const scan = String.raw`${list}
 for list in .all .stale; do
   cut -z -d ' ' -f 2,3 $list | tr '\0' '\n' | sort -u -S 32M -T . | awk '{ sum += $1 } END { printf "%.0f\n", sum }'
 done
@@ -49,7 +55,7 @@ const rememberList = 'cp .all .copied-all; cp .settled .copied-settled';
  */
 const stage = `
 ${requireRsync}
-if [ "$mode" = paused ]; then ${list()} [ $complete = 1 ]; fi
+if [ "$mode" = paused ]; then ${list} [ $complete = 1 ]; fi
 ${rememberList}
 mkdir -p .root "$name"
 ${programRoot('.root', ['rsync', 'rm'])}
@@ -78,13 +84,6 @@ ln -sfn . .link
 /** Fails unless `clone` can work. */
 const probe = `${cloneProbe}\ncan_clone${withoutLinks}`;
 
-/** Prints what rsync would: 0, or 23 if files are missing. */
-const clone = `${withoutLinks}
-if [ "$mode" != paused ]; then ${rememberList}; fi
-rm -rf --one-file-system "./$name"
-if ${cloneCommand} -T "$volumes/$name" "./$name"; then echo 0; else echo 23; fi
-`;
-
 /** A volume with more entries is cloned before the pause. A clone of this many takes about 0.1 s. */
 const clonedInPauseMax = 2_000;
 
@@ -110,27 +109,18 @@ exec inotifywait --monitor --fromfile "$work/.watch-list" --no-newline --format 
 
 const hasOtherErrors = `grep -qv 'No such file or directory$' .errors`;
 
-/** Fails if an entry is incomplete for another reason than that it has vanished. */
-const cloneEarly = `${withoutLinks}
-${rememberList}
-rm -rf --one-file-system "./$name"
-code=0
-${cloneCommand} -T "$volumes/$name" "./$name" 2>.errors || code=$?
-[ $code -le 1 ]
-if ${hasOtherErrors}; then exit 1; fi
+/** Lists the shape of the clone in `.cloned`, and its own inodes and change times in `.clone-entries`. */
+const listClone = `
+find "./$name" ${shapeTo('.cloned')} -fprintf .clone-entries ${entry}
+sort -z -S 32M -T . -o .cloned .cloned
+for list in .caught-up .listed; do : >$list; done
 `;
 
-/** What a volume and its clone have in common. */
-const shapeTo = (file: string): string =>
-  String.raw`\( -type d -fprintf ${file} 'd 0 0 %P\0' -o -fprintf ${file} '%y %s %T@ %P\0' \)`;
-
-/** Lists the clone in `.cloned` and the volume's files by inode in `.inodes`, and prints the directories without a watch. */
-const index = `
-find "./$name" ${shapeTo('.cloned')}
-sort -z -S 32M -T . -o .cloned .cloned
+/** Lists the volume's files by inode in `.inodes`, and prints the directories without a watch. */
+const index = `${listClone}
 by_inode() { sed -z -n "$1" .copied-all | cut -z -d ' ' -f 3,5- | sed -z 's| |/|' | sort -z -S 32M -T .; }
 by_inode '/^d/!p' >.inodes
-for list in .looked-up .caught-up .caught-up-inodes .replaced; do : >$list; done
+for list in .looked-up .caught-up-inodes .replaced; do : >$list; done
 by_inode '/^d/p' | comm -z -23 - .watched | cut -z -d / -f 2-
 `;
 
@@ -158,18 +148,10 @@ sort -u -o .looked-up .looked-up .open
 : >".barrier/$(cat <&4)"
 `;
 
-/**
- * Removes the paths of `.remove` from the clone, and clones those of `.add`. Only one run of cp keeps hard links, so with
- * `$single` it fails if it needs several.
- */
-const replace = `
-xargs -0 -r rm -rf --one-file-system -- <.remove
-(cd "$volumes"; xargs -0 -r $single ${cloneCommand} --parents -t "$work" --) <.add
-`;
+/** Clones the paths of its input. Only one run of cp keeps hard links, so `limits` can make it fail if it needs several. */
+const cloneEntries = (limits = ''): string => `xargs -0 -r ${limits} ${cloneCommand} --parents -t "$work" --`;
 
-const copyDirectoryAttributes = `
-[ ! -s .directories ] || rsync --from0 --files-from=.directories ${rsyncDirectoryOptions} "$volumes/" ./ >&2
-`;
+const copyDirectories = `rsync --from0 --files-from=.directories ${rsyncDirectoryOptions} "$volumes/" ./ >&2`;
 
 /** Passes on the paths of its input for which the test holds. */
 const select = (test: string): string =>
@@ -184,8 +166,8 @@ files <.remove >.removed
 (cd "$volumes"; existing) <.listed >.add
 (cd "$volumes"; files) <.add >.added
 if grep -qv '^1 ' .removed .added; then echo 0; exit; fi
-single=
-${replace}
+xargs -0 -r rm -rf --one-file-system -- <.remove
+(cd "$volumes"; ${cloneEntries()}) <.add
 cat .added >>.replaced
 `;
 
@@ -207,30 +189,115 @@ cat <&4 >.changes
 sed -z -n 's/^e//p' .changes >.listed
 sed -z -n 's/^d//p' .changes >.directories
 ${replaceEntries}
-${copyDirectoryAttributes}
+[ ! -s .directories ] || ${copyDirectories}
 echo 1
 `;
 
-/** Replaces what has a new change time, differs from `.cloned` or was replaced since that list, with its other names. */
-const replaceStale = String.raw`${withoutLinks}
-${list(String.raw`${shapeTo('.shape')} \( -type d -o -links 1 -o -fprintf .links '%i/%P\0' \)`)}
-[ $complete = 1 ]
+/** Turns paths in the volume into sorted paths in the work directory. */
+const named = String.raw`named() { sed -z "s|^|$name/|; s|/\$||" | sort -z -u -S 32M -T .; }`;
+
+/**
+ * Brings the clone to the state of the last list. It replaces what has a new change time, differs from `.cloned` or was
+ * replaced since that list, with its other names. `lenient` lets a step fail because entries have vanished.
+ */
+const update = String.raw`
 for list in .shape .links; do sort -z -S 32M -T . -o $list $list; done
 paths() { sed -z -n "$1" "$2" | cut -z -d ' ' -f "$3"; }
-named() { sed -z "s|^|$name/|; s|/\$||" | sort -z -u -S 32M -T .; }
+${named}
+lenient() { "$@" || { failed=$?; [ "$mode" != paused ] && { [ $failed = 123 ] || [ $failed = 23 ] || [ $failed = 24 ]; }; }; }
 comm -z -13 .cloned .shape >.new
 comm -z -23 .cloned .shape >.gone
 (cd "$volumes"; ${select('{ [ -e "$path" ] && [ ! -d "$path" ]; }')}) <.caught-up >.again
-{ paths '/^d/!p' .stale 3; (cd "$volumes"; xargs -0 -r stat --printf '%i\0' --) <.again; } >.stale-inodes
+{ paths '/^d/!p' .stale 5-; paths '/^d/!p' .new 4-; cut -z -d / -f 2- .again; } | named >.add
+cut -z -d / -f 2- .links | named | comm -z -12 - .add >.named-links
+(cd "$volumes"; lenient xargs -0 -r stat --printf '%i\0' --) <.named-links >.stale-inodes
 sort -z -u -S 32M -T . .stale-inodes | join -z -t / - .links >.linked
-{ paths '/^d/!p' .stale 5-; paths '/^d/!p' .new 4-; cut -z -d / -f 2- .linked .again; } | named >.add
+cut -z -d / -f 2- .linked | named | sort -z -u -S 32M -T . -o .add - .add
 { paths '/^d/p' .stale 5-; paths '/^d/p' .new 4-; } | named >.directories
-paths p .gone 4- | named | sort -z -u - .caught-up | xargs -0 -r rm -rf --one-file-system --
-cp .add .remove
+cat .add .directories | sed -z 's|/[^/]*$||' | sort -z -u -S 32M -T . -o .directories - .directories
+paths p .gone 4- | named | sort -z -u - .caught-up .add | xargs -0 -r rm -rf --one-file-system --
 single=
 [ ! -s .linked ] || single='-x -n 1000000 -s 1000000'
-${replace}
-${copyDirectoryAttributes}
+(cd "$volumes"; lenient ${cloneEntries('$single')}) <.add
+[ ! -s .directories ] || lenient ${copyDirectories}
+${rememberList}
+`;
+
+const replaceStale = `${withoutLinks}${list}
+[ $complete = 1 ]
+${update}`;
+
+/**
+ * Updates a prepared tree and prints 0, or fails. `.prepared` says that `.cloned` and `.copied-settled` describe
+ * the present clone. A vanished entry is left to the next list, which shows the change.
+ */
+const fromPrepared = `
+rm .prepared${withoutLinks}if [ "$mode" = paused ]; then ${list} [ $complete = 1 ]; fi
+exec 2>.errors
+${update}
+if grep -qv -e 'No such file or directory' -e '^rsync error: some files' .errors; then exit 1; fi
+echo 0
+`;
+
+const cloneAll = `${withoutLinks}
+rm -f .prepared
+if [ "$mode" = paused ]; then ${list} fi
+${rememberList}
+rm -rf --one-file-system "./$name"
+code=0
+${cloneCommand} -T "$volumes/$name" "./$name"`;
+
+/** Prints what rsync would: 0, or 23 if files are missing. */
+const clone = `${cloneAll} || code=23
+echo $code
+`;
+
+/** Fails if an entry is incomplete for another reason than that it has vanished. */
+const cloneEarly = `${cloneAll} 2>.errors || code=$?
+[ $code -le 1 ]
+if ${hasOtherErrors}; then exit 1; fi
+`;
+
+/** After a pass that has cloned every file. */
+const markPrepared = `${listClone}: >.prepared`;
+
+/** Removes the files that `.copied-settled` does not list from the clone, which is then a prepared tree. */
+const keepListed = String.raw`
+${named}
+find "./$name" ! -type d -printf '%P\0' | named >.present
+sed -z -n '/^d/!p' .copied-settled | cut -z -d ' ' -f 5- | named | comm -z -13 - .present | xargs -0 -r rm -f --
+${markPrepared}
+`;
+
+/** Forgets the entries that the volume with this path no longer has. */
+const forgetChanged = (volume: string): string => `
+find ${volume} -xdev -fprintf .now ${entry} 2>/dev/null || [ -d ${volume} ]
+sort -z -S 32M -T . .now | comm -z -12 - .copied-settled >.kept
+mv .kept .copied-settled
+`;
+
+/**
+ * Leaves only the files that have not changed since they were listed, so that the volume copies no block on a write. The
+ * paths that events have named go too, because a directory can return to its place without a change of its files.
+ */
+const trim = `${withoutLinks}
+rm -f .prepared
+touch .caught-up .listed
+cat .caught-up .listed | xargs -0 -r rm -rf --one-file-system --
+${forgetChanged('"$source/"')}${keepListed}`;
+
+/**
+ * Turns a prepared tree of the origin into one of the volume, which began as a capture of that origin. A file stays if
+ * both were cloned from its present state. The input has the origin's name and the directory with that capture's lists.
+ */
+const inherit = `${withoutLinks}
+rm .prepared
+read -r origin lists <&4
+mv "./$origin" "./$name"
+comm -z -12 "../../$lists/.copied-settled" .copied-settled >.kept
+mv .kept .copied-settled
+${forgetChanged('"$volumes/$origin/"')}${keepListed}
+sed -z '/^d/d' "../../$lists/.clone-entries" | sort -z -S 32M -T . >.copied-settled
 `;
 
 /** Prints 1 if a file has last changed before the pause, and was cloned neither early nor in the pause since. */
@@ -251,11 +318,13 @@ source=$view
 export type ScriptName =
   | ('scan' | 'stage' | 'probe' | 'clone' | 'remember' | 'sync')
   | ('hasManyFiles' | 'watch' | 'cloneEarly' | 'index' | 'openFiles')
-  | ('catchUp' | 'replaceListed' | 'replaceStale' | 'missed');
+  | ('catchUp' | 'replaceListed' | 'replaceStale' | 'missed')
+  | ('fromPrepared' | 'markPrepared' | 'trim' | 'inherit');
 
 const scripts: Readonly<Record<ScriptName, string>> = {
-  ...{ scan, stage, probe, clone, remember: rememberList, sync: 'sync -f "$source"' },
+  ...{ scan, stage, probe, clone, remember: `rm -f .prepared; ${rememberList}`, sync: 'sync -f "$source"' },
   ...{ hasManyFiles, watch, cloneEarly, index, openFiles, catchUp, replaceListed, replaceStale, missed },
+  ...{ fromPrepared, markPrepared, trim, inherit },
 };
 
 /** The script is the first process of a PID namespace. It exits with all others when the agent's descriptor 3 closes. */
@@ -263,7 +332,7 @@ export function captureScript(name: ScriptName, { host }: { readonly host?: Host
   return `
 set -eu
 source=$1 content=$1 bind=--bind name=$2 mode=$4 recent=$5
-mkdir -p -m 700 "$(dirname "$3")" "$3"
+${name === 'trim' ? '' : 'mkdir -p -m 700 "$(dirname "$3")" "$3"'}
 ${host ? hostSource(host) : ''}
 cd "$3"
 exec 4<&0

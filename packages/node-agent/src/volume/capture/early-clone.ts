@@ -14,6 +14,11 @@ const catchUpRoundsMax = 4;
 
 type Run = (script: ScriptName, step: Step, streams?: ScriptStreams) => Promise<ScriptResult>;
 
+/** Updates the prepared tree in the work directory. If there is none, or that fails, `script` clones all files. */
+export function cloneVolume(run: Run, script: 'clone' | 'cloneEarly', step: Step): Promise<ScriptResult> {
+  return run('fromPrepared', step).catch(() => run(script, step));
+}
+
 /**
  * The clone of a volume with many files. It is made while the pods run, and the pause replaces only what has changed.
  * inotifywait names those entries. In any doubt, the change times of all files are compared instead.
@@ -44,7 +49,7 @@ export class EarlyClone implements AsyncDisposable {
     for (let attempt = 0; attempt < watchAttemptsMax && !this.lacksWatcher; attempt += 1)
       if (await this.#watch(step.signal)) break;
     await this.#run('scan', step);
-    await this.#run('cloneEarly', step);
+    await cloneVolume(this.#run, 'cloneEarly', step);
     await this.#run('index', step, { onRecord: (unwatched) => this.#paths.addEntry(unwatched) });
   }
 

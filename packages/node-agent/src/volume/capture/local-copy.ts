@@ -1,6 +1,6 @@
 import type { HostCommands } from '../../host/host-commands.ts';
 import type { ScriptName } from './capture-scripts.ts';
-import { EarlyClone } from './early-clone.ts';
+import { cloneVolume, EarlyClone } from './early-clone.ts';
 import { type CopyPlace, runScript, type ScriptResult, type Step } from './script-runs.ts';
 
 const vanishedFiles = 24;
@@ -57,6 +57,10 @@ export class LocalCopy implements AsyncDisposable {
     for (const place of this.#places) await this.#dropEarlyClone(place);
   }
 
+  isCloned(place: CopyPlace): boolean {
+    return this.#cloned.includes(place);
+  }
+
   /** Clones the volumes that have too many files for a pause. Their copies are not consistent afterwards. */
   async cloneEarly(step: Step): Promise<void> {
     await all(this.#cloned, async (place) => {
@@ -100,7 +104,10 @@ export class LocalCopy implements AsyncDisposable {
     const results = await all(this.#places, async (place) => {
       if (step.mode === 'paused' && (await this.#updateEarlyClone(place, step))) return { numbers: [0], errors: '' };
       await this.#dropEarlyClone(place);
-      return await this.#run(this.#cloned.includes(place) ? 'clone' : 'stage', place, step);
+      if (!this.#cloned.includes(place)) return await this.#run('stage', place, step);
+      const result = await cloneVolume((script) => this.#run(script, place, step), 'clone', step);
+      if (step.mode !== 'paused' && result.numbers[0] === 0) await this.#run('markPrepared', place, step);
+      return result;
     });
     this.failure = results.find(({ numbers: [code] }) => code !== 0 && code !== vanishedFiles)?.errors;
   }

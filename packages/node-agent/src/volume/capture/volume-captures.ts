@@ -18,15 +18,18 @@ import {
   type VolumeUsers,
 } from './capture-run.ts';
 import { LocalCopy } from './local-copy.ts';
+import { PreparedTrees, type PreparedTreesOptions } from './prepared-trees.ts';
 import type { CopyPlace } from './script-runs.ts';
 
-/** The files of several volumes. Disposing of it removes the copy, and never rejects. */
+/** The files of several volumes. Disposing of it gives the copy up, and never rejects. */
 export interface Capture extends CaptureResult, AsyncDisposable {
   /** A path on the host whose last element is `directory`. A host directory is given by its path. */
   pathOf(directory: string): string;
 }
 
-export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'nodeName' | 'space' | 'suspension' | 'world'> {
+export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'nodeName' | 'suspension' | 'world'> {
+  readonly space: CaptureRunOptions['space'] & PreparedTreesOptions['space'];
+  readonly gate: PreparedTreesOptions['gate'];
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly directories: PodDirectories;
   usersOf(directories: readonly string[], isHostUser?: (pod: Pod) => boolean): Promise<VolumeUsers>;
@@ -47,6 +50,7 @@ export function capturablePath(directories: PodDirectories, name: string): strin
 
 /** Takes local copies of volumes, which backups and standby copies then read while the pods run. */
 export class VolumeCaptures implements AsyncDisposable {
+  readonly prepared: PreparedTrees;
   readonly #options: VolumeCapturesOptions;
   readonly #root: string;
   readonly #cleaned: Promise<void>;
@@ -59,6 +63,11 @@ export class VolumeCaptures implements AsyncDisposable {
     this.#options = options;
     this.#root = join(options.directories.persistent, capturesName);
     this.#cleaned = this.#remove(this.#root).catch((error: unknown) => this.#warn(error));
+    this.prepared = new PreparedTrees({
+      ...options,
+      remove: (path) => this.#remove(path),
+      signal: this.#closing.signal,
+    });
   }
 
   /** Aborts the captures that are being taken, and waits until their pods have resumed. */
@@ -66,7 +75,7 @@ export class VolumeCaptures implements AsyncDisposable {
     this.#closing.abort(new Error('the agent is stopping'));
     const limit = Promise.withResolvers<void>();
     using _timer = this.#options.world.timers.after(closingMs, limit.resolve);
-    await Promise.race([Promise.allSettled(this.#running), limit.promise]);
+    await Promise.race([Promise.allSettled([...this.#running, this.prepared.settled()]), limit.promise]);
   }
 
   /** Rejects if a directory is missing or a hook fails. A lack of space or time gives an inconsistent capture. */
@@ -82,10 +91,11 @@ export class VolumeCaptures implements AsyncDisposable {
     await using stack = new AsyncDisposableStack();
     const present = await listNames(directories.own(directories.persistent));
     const places: CopyPlace[] = [];
+    const use = { purpose: request.hooks === true ? 'backup' : 'copy', isForCopy: request.isForCopy === true } as const;
     for (const name of new Set(request.directories)) {
       const source = capturablePath(directories, name);
       if (!present.includes(name)) throw new Error(`the directory ${source} is missing`);
-      const workDirectory = this.#allocate(request.hooks === true ? 'backup' : 'copy', name, stack);
+      const workDirectory = this.#allocate(use.purpose, name, stack);
       await this.#remove(workDirectory);
       places.push({ name, source, workDirectory });
     }
@@ -94,6 +104,7 @@ export class VolumeCaptures implements AsyncDisposable {
       await this.#remove(workDirectory);
       places.push({ name: savedHostDirectory, source: host.real, workDirectory, host });
     }
+    for (const place of places) if (place.host === undefined) await this.prepared.lend(place, use, request.signal);
     await using copy = await LocalCopy.open(commands, places, request.signal);
     const result = await new CaptureRun({
       ...this.#options,
@@ -105,6 +116,8 @@ export class VolumeCaptures implements AsyncDisposable {
         for (const { workDirectory } of places) await this.#remove(workDirectory);
       },
     }).run();
+    if (result.method !== 'Live' && result.consistency.isConsistent)
+      for (const place of places) if (copy.isCloned(place)) stack.use(await this.prepared.follow(place, use));
     const kept = result.method === 'Live' ? undefined : stack.move();
     return {
       ...result,

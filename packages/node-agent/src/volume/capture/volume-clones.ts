@@ -13,11 +13,13 @@ import type { DirectoryQuota } from '../directory-quota.ts';
 import { copyArguments } from '../file-system/tree-commands.ts';
 import { ignoring, OpenPath } from '../files/open-path.ts';
 import { removeVolumeData } from '../records/data-removal.ts';
+import type { VolumeSpace } from '../space/volume-space.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
 import { type HostSource, usesHostSource } from './host-view.ts';
 import { type Capture, capturablePath, type VolumeCaptures, type VolumeCapturesOptions } from './volume-captures.ts';
 
-export interface VolumeClonesOptions extends Pick<VolumeCapturesOptions, 'directories' | 'removeTree' | 'space'> {
+export interface VolumeClonesOptions extends Pick<VolumeCapturesOptions, 'directories' | 'removeTree'> {
+  readonly space: Pick<VolumeSpace, 'write'>;
   readonly captures: Pick<VolumeCaptures, 'take'>;
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly disk: Pick<VolumeDisk, 'require'>;

@@ -11,6 +11,9 @@ export interface RemovalPorts {
   removeTree(path: string): Promise<unknown>;
 }
 
+/** Where the prepared trees of a volume are, relative to `volumes`. */
+export const preparedTreesOf = (name: string): string => `.captures/prepared/${name}`;
+
 /** No pod mounts these. */
 const temporaryName = /^\.(?:captures(?:\/|$)|ending-|restore-|verify-)/;
 
@@ -43,6 +46,8 @@ export async function removeVolumeData(
     return true;
   });
   await ports.removeTree(ending);
+  if (isAllowed && (await listNames(own(preparedTreesOf(name)))).length > 0)
+    await ports.removeTree(own(preparedTreesOf(name)));
   return isAllowed;
 }
 

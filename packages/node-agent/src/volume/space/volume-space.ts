@@ -91,6 +91,7 @@ export class VolumeSpace {
   readonly #running = new Set<RunningWork>();
   readonly #stopped = new Map<string | undefined, StoppedWork>();
   #reclaimable: () => Promise<readonly Reclaimable[]> = async () => [];
+  #dropCaches: () => Promise<void> = async () => undefined;
   #reclaimsAfterMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: VolumeSpaceOptions) {
@@ -104,6 +105,11 @@ export class VolumeSpace {
       if (this.#options.world.clock.monotonicMs() < this.#reclaimsAfterMs) return;
       if (this.#running.size === 0 && !this.#reclaiming.isLocked('')) void this.#reclaim(undefined);
     });
+  }
+
+  /** `drop` removes what only saves time. It runs whenever space is short, before anything else is removed. */
+  dropWhenShort(drop: () => Promise<void>): void {
+    this.#dropCaches = drop;
   }
 
   /** For this time, nothing is removed because pods have reached the reserve. Stopping a copy frees the space instead. */
@@ -134,6 +140,7 @@ export class VolumeSpace {
       const stoppedAt = work.stop.signal.aborted ? await this.#options.measure() : undefined;
       if (error instanceof SpaceRefusal || !isResumable) await discard?.().catch((cause) => this.#warn(cause));
       if (stoppedAt !== undefined) await this.#remember(work, stoppedAt);
+      if (stoppedAt !== undefined) void this.#dropCaches();
       throw error;
     } finally {
       this.#running.delete(work);
@@ -149,7 +156,10 @@ export class VolumeSpace {
     const earlier = this.#stopped.get(retryKey);
     const note = earlier ? `. Otherwise it is tried again ${formatDuration(earlier.restMs)} after it was stopped` : '';
     const neededBytes = Math.max(bytes, earlier ? withMargin(earlier.sizeBytes) : 0);
-    const missingBytes = neededBytes - this.#availableBytes(await measure());
+    const before = await measure();
+    const isShort = !isUrgent && (neededBytes > this.#availableBytes(before) || lacksInodes(before));
+    if (isShort) await this.#dropCaches();
+    const missingBytes = neededBytes - this.#availableBytes(isShort ? await measure() : before);
     if (missingBytes > 0 && !request.isForCopy) {
       if (!isUrgent) await this.#reclaim(neededBytes);
       else if (logs !== undefined && missingBytes <= (await logs.bytes())) await logs.release(withMargin(missingBytes));
@@ -232,6 +242,7 @@ export class VolumeSpace {
     const isShort = async (): Promise<boolean> => (await missingBytes()) > 0 || lacksInodes(await measure());
     const reclaim = async (): Promise<void> => {
       if (!(await isShort())) return;
+      await this.#dropCaches();
       const directories = await this.#reclaimable();
       if (neededBytes !== undefined) {
         let totalBytes = (await logs?.bytes()) ?? 0;

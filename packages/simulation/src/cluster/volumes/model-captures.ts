@@ -19,7 +19,7 @@ export async function takeCapture(
   const { world } = process;
   const contents = new Map<string, Content | undefined>();
   const hasClones = world.random.integer(2) === 0;
-  const copy: Omit<agentParts.LocalCopy, 'remember' | typeof Symbol.asyncDispose> = {
+  const copy: Omit<agentParts.LocalCopy, 'isCloned' | 'remember' | typeof Symbol.asyncDispose> = {
     method: hasClones ? 'Reflink' : 'Staging',
     ...{ hasClones, lacksReflinks: !hasClones, lacksWatcher: false },
     failure: undefined,
