@@ -1,4 +1,4 @@
-// Requires: root, docker, busybox
+// Requires: root, docker, busybox, ip
 
 import { expect, test } from 'vitest';
 import { LayerSource } from '../../packages/cli/src/image/layer-source.ts';
@@ -6,11 +6,13 @@ import { PushReceiver } from '../../packages/cli/src/image/push-receiver.ts';
 import { attempt, run } from './support/command.ts';
 import { checkPartialLoads, savedVersions } from './support/partial-loads.ts';
 
-test('the upper layers from a push of the engine complete an image', async () => {
+test.each([
+  ['a push of the engine', []],
+  ['the files of an engine in another network', ['unshare', '--net', 'sh', '-c', 'ip link set lo up; exec "$@"', 'sh']],
+])('the upper layers from %s complete an image', async (_, prefix) => {
   const hasContainerdStore = (await run('docker', ['info'])).includes('io.containerd.snapshotter');
-  const engine = { socketPath: '/var/run/docker.sock', hasContainerdStore, prefix: [] };
+  const engine = { socketPath: '/var/run/docker.sock', hasContainerdStore, prefix };
   const versions = await savedVersions(engine);
-  expect(versions.updates).toHaveLength(2);
   await checkPartialLoads({ ...versions, updates: versions.updates.slice(1) }, engine);
 });
 

@@ -151,11 +151,13 @@ test('an image is exported once for all its names, and not at all if the node ha
 });
 
 test('an image is exported only if its upper layers cannot be read alone', async () => {
-  const output = { terminal: recordingTerminal(), world };
+  const error = vi.fn();
+  const output = { terminal: { ...recordingTerminal(), error }, world };
   const exportsOf = async (code: string, isPushed: boolean): Promise<number> => {
     const { named, open } = await imageWith(code);
     await using stored = await storedExport((await imageWith(code)).open);
-    const without = async (omitted: number) => (isPushed ? stored.without(omitted) : undefined);
+    const without = async (omitted: number) =>
+      isPushed ? stored.without(omitted) : Promise.reject(new Error('it is remote'));
     await sendImages(output, own, [{ ...named(`berth.local/shop/${code}:1`), without }], target);
     expect(node.engine.names.has(`berth.local/shop/${code}:1`)).toBe(true);
     return open.mock.calls.length;
@@ -163,6 +165,7 @@ test('an image is exported only if its upper layers cannot be read alone', async
   expect([await exportsOf('first', true), await exportsOf('pushed', true), await exportsOf('remote', false)]).toEqual([
     1, 0, 1,
   ]);
+  expect(error).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/remote:1 is exported as a whole.*it is remote/));
 });
 
 test('an agent of 0.4.0, which cannot name a known image, gets all names from one export', async () => {

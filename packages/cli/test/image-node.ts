@@ -1,14 +1,20 @@
 import { generateKeyPairSync } from 'node:crypto';
+import { rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { imageSection } from '@berth/api/images';
+import { temporaryDirectory } from '@berth/testing';
 import { realWorld as world } from '@berth/world';
 import { ScriptedAgent } from '../../../test/support/control-plane/scripted-agent.ts';
 import { ImageStore } from '../../../test/support/node-agent/image-store.ts';
 import { joinAt } from '../../node-agent/src/identity/join-cluster.ts';
 import { ImageAllowance } from '../../node-agent/src/image/image-allowance.ts';
 import { serveImages } from '../../node-agent/src/image/image-endpoints.ts';
+import { EngineImageProvider } from '../../node-agent/src/image/image-provider.ts';
+import { PrivateImages } from '../../node-agent/src/image/private-images.ts';
+import { ProvenBases } from '../../node-agent/src/image/proven-bases.ts';
 import { RecordedImages } from '../../node-agent/src/image/recorded-images.ts';
 import { silentLog as log } from '../../node-agent/src/logging/log.ts';
+import { ConfigStore } from '../../node-agent/src/pod-spec/config-store.ts';
 import { NodeSections } from '../../node-agent/src/session/node-sections.ts';
 import { TunnelHandler } from '../../node-agent/src/tunnel/tunnel-handler.ts';
 import { VolumeSpace } from '../../node-agent/src/volume/space/volume-space.ts';
@@ -55,14 +61,21 @@ export async function joinImageNode(
   const disk = { totalBytes: 1e11, freeBytes };
   const space = new VolumeSpace({ path: '/images', measure: async () => disk, sizeOf: async () => 0, world, log });
   const allowance = new ImageAllowance(engine, async () => undefined);
+  const directory = await temporaryDirectory('image-node');
+  stack.defer(() => rmSync(directory.path, { recursive: true, force: true }));
+  const provider = new EngineImageProvider({
+    ...{ engine, world, config: new ConfigStore(), events: { emit: ignore }, defaultRegistry: 'default.example' },
+    privateImages: await PrivateImages.open(`${directory.path}/private-images.json`, engine, log),
+  });
   const images = {
     engine,
     architecture: 'amd64',
     recorded,
     space,
     allowance,
+    bases: new ProvenBases(world.clock),
     onLoaded: ignore,
-    provide: async () => undefined,
+    provide: provider.provide.bind(provider),
   };
   const pages = createServer((request, response) => void serveImages(images, request, response));
   const tunnels = new TunnelHandler({ pages, identity: () => identity, find: ignore, world, log } as never);

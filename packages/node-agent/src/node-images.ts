@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import type { World } from '@berth/world';
 import { ImageAllowance } from './image/image-allowance.ts';
 import type { ImageEndpointsOptions } from './image/image-endpoints.ts';
+import { ProvenBases } from './image/proven-bases.ts';
 import type { Log } from './logging/log.ts';
 import type { NodeWork } from './node-work.ts';
 import { answerFileQuestion } from './volume/file-delivery.ts';
@@ -30,6 +31,7 @@ export function nodeImages(work: NodeWork, world: World, log: Log): ImageEndpoin
       // Plans and failovers find shared images in the status of the node.
       refresh: async () => void (await Promise.all([work.recordedImages.refresh(), work.watch.listImages()])),
     },
+    bases: new ProvenBases(world.clock),
     allowance: new ImageAllowance(engine, (namespace) => work.imageCleaner.makeRoom(namespace)),
     space: {
       // The free space of a file system has one owner. The directory of the volumes is created with the first one.

@@ -48,7 +48,7 @@ export {
   prepareInNamespace,
   rejectForeignObjects,
 } from './planning/plan-checks.ts';
-export { accountPullSecrets, plannedLogins } from './planning/registry-auth.ts';
+export { accountPullSecrets, plannedLogins, registryAuth } from './planning/registry-auth.ts';
 export { imageWatchOf, imageWatchPath } from './planning/rejected-images.ts';
 export { servedRelease, settledRelease } from './planning/repeated-release.ts';
 export { planRollback } from './planning/rollback-plan.ts';

@@ -32,14 +32,13 @@ test("an image without the layers that a node has is complete, in and between th
   ];
   for (const sender of engines) {
     const versions = await savedVersions(sender);
-    expect(versions.updates).toHaveLength(2);
     for (const receiver of engines) await checkPartialLoads(versions, receiver);
   }
 });
 
-test('an engine in another network namespace exports its image instead of pushing it', async () => {
-  const versions = await savedVersions({ socketPath: engine.socketPath, hasContainerdStore: true, prefix: [] });
-  expect(versions.updates).toHaveLength(1);
+test('the upper layers are read from the files of an engine in another network namespace', async () => {
+  const distant = { socketPath: engine.socketPath, hasContainerdStore: true, prefix: [] };
+  await checkPartialLoads(await savedVersions(distant), distant);
 });
 
 test('pauses end, and commands that time out are ended', async () => {

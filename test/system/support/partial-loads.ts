@@ -5,6 +5,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { temporaryDirectory } from '@berth/testing';
 import { realWorld as world } from '@berth/world';
+import { readerLabel } from '../../../packages/cli/src/image/engine-store.ts';
 import { storedExport } from '../../../packages/cli/src/image/partial-archive.ts';
 import { DockerEngine } from '../../../packages/node-agent/src/engine/docker-engine.ts';
 import { confinedArchive } from '../../../packages/node-agent/src/image/image-archive.ts';
@@ -18,14 +19,14 @@ const [first, second] = ['berth.local/layers/web:1', 'berth.local/layers/web:2']
 export interface TestEngine {
   readonly socketPath: string;
   readonly hasContainerdStore: boolean;
-  /** The words that run a program in the engine's network. */
+  /** The words that run a program in the engine's network, or in another. */
   readonly prefix: readonly string[];
 }
 
 interface Versions {
   readonly before: Buffer;
   readonly contentId: string | undefined;
-  /** The second version without its base layer: from an export, and from a push if the engine reaches the command. */
+  /** The second version without its base layer: from an export, and from a push or the engine's files. */
   readonly updates: readonly Buffer[];
 }
 
@@ -37,11 +38,15 @@ export async function savedVersions({ prefix, socketPath }: TestEngine): Promise
   const engine = new DockerEngine({ socketPath, world });
   await writeTestImageFiles(directory.path);
   const steps = ['ADD image.tar /', 'COPY code /', 'WORKDIR /bin', 'COPY code /again', 'HEALTHCHECK CMD ["true"]'];
+  // A hard link, a removed file and a replaced directory.
+  steps.push(
+    'RUN ["/bin/sh", "-c", "rm -r /bin/tar /etc/passwd /tmp; mkdir /tmp; cat /code >/tmp/a; /bin/busybox ln /tmp/a /tmp/b"]',
+  );
   await writeFile(`${directory.path}/Dockerfile`, ['FROM scratch', `LABEL id=${randomUUID()}`, ...steps].join('\n'));
   const archives: Buffer[] = [];
   for (const name of [first, second]) {
     await writeFile(`${directory.path}/code`, name);
-    await docker('build', '--tag', name, '.');
+    await docker('build', '--network=none', '--tag', name, '.');
     archives.push(await buffer(await engine.saveImage(name)));
   }
   try {
@@ -53,11 +58,11 @@ export async function savedVersions({ prefix, socketPath }: TestEngine): Promise
       `${directory.path}/pushed`,
     ];
     const host = prefix.length === 0 ? [`DOCKER_HOST=unix://${socketPath}`] : [];
-    await attempt('env', [...host, ...prefix, ...program]);
+    await run('env', [...host, ...prefix, ...program]);
     deepEqual((await engine.inspectImage(second))?.names, inspected?.names);
     await using stored = await storedExport(() => Readable.from(archives.slice(1)));
-    const pushed = await readFile(`${directory.path}/pushed`).catch(() => undefined);
-    const updates = [await buffer(stored.without(1).open()), ...(pushed ? [pushed] : [])];
+    equal(await docker('ps', '--all', '--quiet', `--filter=label=${readerLabel}`), '');
+    const updates = [await buffer(stored.without(1).open()), await readFile(`${directory.path}/pushed`)];
     return { before: archives[0] ?? Buffer.alloc(0), contentId: inspected?.contentId, updates };
   } finally {
     await docker('rmi', first, second);

@@ -10,6 +10,15 @@ interface EngineRequest {
   readonly signal?: AbortSignal;
 }
 
+export class EngineRefusal extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
 /** The API of the engine that the `docker` command uses, whatever its context is. */
 export class EngineApi extends Agent implements Disposable {
   constructor() {
@@ -34,7 +43,8 @@ export class EngineApi extends Agent implements Disposable {
         .on('error', reject)
         .end(body && JSON.stringify(body));
     });
-    if ((response.statusCode ?? 0) >= 300) throw new Error(`${method} ${path}: ${await text(response)}`);
+    const { statusCode = 0 } = response;
+    if (statusCode >= 300) throw new EngineRefusal(statusCode, `${method} ${path}: ${await text(response)}`);
     return response;
   }
 

@@ -1,9 +1,10 @@
-import { pipeline, Readable, Transform } from 'node:stream';
+import { addAbortSignal, pipeline, Readable, Transform } from 'node:stream';
 import { type ImageNode, type ListedImage, runsOn } from '@berth/api';
 import { inParallel } from '@berth/client';
 import type { World } from '@berth/world';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { type BaseImage, sharedLayers } from './base-images.ts';
 import type { PartialArchive } from './layer-files.ts';
 import type { LayerSource } from './layer-source.ts';
 import { type LocalImage, savedImage } from './local-images.ts';
@@ -27,7 +28,8 @@ export interface OutgoingImage {
   readonly content: ArchiveContent;
   open(): Readable;
   /** As `LayerSource.without`. */
-  without?(omittedLayers: number): Promise<PartialArchive | undefined>;
+  without?(omittedLayers: number): Promise<PartialArchive>;
+  findBase?(): Promise<BaseImage | undefined>;
 }
 
 export function outgoingImage(name: string, image: LocalImage, source?: LayerSource): OutgoingImage {
@@ -43,6 +45,8 @@ interface Output {
   readonly world: World;
   /** Words the error of a transfer. */
   readonly explain?: (image: OutgoingImage, cause: Error) => Error;
+  /** Has a node pull a base image, and resolves with its layers. */
+  readonly pullBase?: ((node: string, name: string) => Promise<readonly string[]>) | undefined;
 }
 
 /**
@@ -50,7 +54,7 @@ interface Output {
  * or have another architecture. Sends nothing if no ready node can run one of the images.
  */
 export async function sendImages(
-  { explain = (_, cause) => cause, terminal, world }: Output,
+  { explain = (_, cause) => cause, pullBase, terminal, world }: Output,
   target: NodeImages,
   images: readonly OutgoingImage[],
   nodes: readonly ImageNode[],
@@ -68,6 +72,13 @@ export async function sendImages(
     );
   }
   await using exports = new Exports();
+  const warned = new Set<string>();
+  const warn = (text: string): void => {
+    if (!warned.has(text)) terminal.error(`Warning: ${text}`);
+    warned.add(text);
+  };
+  const shownPull: Output['pullBase'] =
+    pullBase && ((node, name) => steps.run(`pull ${name} on ${node}`, () => pullBase(node, name)));
   const sendTo = async ({ architecture, name: node }: ImageNode): Promise<void> => {
     let present = await target.list(node).catch((cause: Error) => Promise.reject(explain(first, cause)));
     for (const image of images) {
@@ -77,7 +88,7 @@ export async function sendImages(
       await steps
         .run(`${name} to ${node}`, (progress) => {
           const sendArchive = (archive: OutgoingImage) => send(target, node, archive, progress);
-          return sendMissing(image, { exports, isRepeated, present, sendArchive });
+          return sendMissing(image, { exports, isRepeated, node, present, pullBase: shownPull, sendArchive, warn });
         })
         .catch((cause: unknown) => Promise.reject(explain(image, cause as Error)));
       if (contentId !== undefined && layers !== undefined)
@@ -116,21 +127,24 @@ class Exports implements AsyncDisposable {
   }
 }
 
-interface Transfer {
+interface Transfer extends Pick<Output, 'pullBase'> {
+  readonly node: string;
   /** The images of the node. */
   readonly present: readonly ListedImage[];
   readonly exports: Exports;
   /** Another node or name may need the same archive. */
   readonly isRepeated: boolean;
   sendArchive(archive: OutgoingImage): Promise<void>;
+  warn(text: string): void;
 }
 
 /**
- * Sends only the name of an image that the node has, and otherwise leaves out the longest chain of layers that one of the
- * node's images has too. If that fails, the agent may have removed its image meanwhile, so a larger archive follows.
- * A lasting fault occurs again with the whole archive, and is reported then.
+ * Sends only the name of an image that the node has, and otherwise leaves out the longest chain of layers that its base
+ * image or one of the node's images has too. If that fails, the agent may have removed its image meanwhile, so a larger
+ * archive follows. A lasting fault occurs again with the whole archive, and is reported then.
  */
-async function sendMissing(image: OutgoingImage, { exports, isRepeated, present, sendArchive }: Transfer) {
+async function sendMissing(image: OutgoingImage, transfer: Transfer): Promise<void> {
+  const { exports, isRepeated, present, sendArchive, warn } = transfer;
   const succeeds = (archive: Partial<OutgoingImage>): Promise<boolean> =>
     sendArchive({ ...image, ...archive }).then(
       () => true,
@@ -139,14 +153,48 @@ async function sendMissing(image: OutgoingImage, { exports, isRepeated, present,
   const { contentId, layers: own = [] } = image;
   if (contentId !== undefined && present.some((listed) => listed.contentId === contentId))
     if (await succeeds({ content: 'known', sizeBytes: 0, open: () => Readable.from([Buffer.from(contentId)]) })) return;
-  const firstDifferences = present.map(({ layers = [] }) => own.findIndex((layer, index) => layer !== layers[index]));
-  const shared = firstDifferences.includes(-1) ? own.length : Math.max(0, ...firstDifferences);
-  const upper = shared > 0 && !exports.has(image) ? await image.without?.(shared) : undefined;
-  if (upper !== undefined && (await succeeds({ ...upper, content: 'partial' }))) return;
-  const needsFile = own.length > 0 && (shared > 0 || isRepeated || exports.has(image));
-  const stored = needsFile ? await exports.of(image) : undefined;
-  if (stored !== undefined && shared > 0 && (await succeeds({ ...stored.without(shared), content: 'partial' }))) return;
+  const sendWithout: SendWithout = async (omitted, signal = new AbortController().signal) => {
+    const explainExport = ({ message }: Error) =>
+      void warn(`${image.name} is exported as a whole to get its new layers, because ${message}`);
+    const upper = exports.has(image) ? undefined : await image.without?.(omitted).catch(explainExport);
+    const archive = upper ?? (await exports.of(image))?.without(omitted);
+    if (archive === undefined) warn(`${image.name} is sent as a whole, because its export cannot be stored in TMPDIR`);
+    if (archive === undefined || signal.aborted) return false;
+    return await succeeds({ ...archive, open: () => addAbortSignal(signal, archive.open()), content: 'partial' });
+  };
+  const shared = Math.max(0, ...present.map(({ layers }) => sharedLayers(own, layers)));
+  if (await sendAboveBase(image, shared, transfer, sendWithout)) return;
+  if (shared > 0 && (await sendWithout(shared))) return;
+  const stored = own.length > 0 && (isRepeated || exports.has(image)) ? await exports.of(image) : undefined;
   await sendArchive({ ...image, ...stored?.without(0) });
+}
+
+/** Resolves with false if the node has not stored the image. */
+type SendWithout = (omittedLayers: number, signal?: AbortSignal) => Promise<boolean>;
+
+/** Has the node pull the base image, if that has more than the `shared` layers, and sends the others meanwhile. */
+async function sendAboveBase(
+  { findBase, layers: own = [] }: OutgoingImage,
+  shared: number,
+  { node, pullBase, warn }: Transfer,
+  sendWithout: SendWithout,
+): Promise<boolean> {
+  const base = shared < own.length ? await findBase?.().catch(() => undefined) : undefined;
+  if (base === undefined || pullBase === undefined || base.layerCount <= shared) return false;
+  const lacking = new AbortController();
+  const giveUp = (reason: string): void => {
+    warn(`layers of the base image ${base.name} are sent from this machine, because ${reason}`);
+    lacking.abort();
+  };
+  const pulled = pullBase(node, base.name).then(
+    (layers) => {
+      if (sharedLayers(own, layers) < base.layerCount) giveUp(`its registry gives ${node} other layers`);
+      return sharedLayers(own, layers);
+    },
+    ({ message }: Error) => giveUp(`${node} cannot pull it: ${message}`) ?? 0,
+  );
+  const [isSent, count] = await Promise.all([base.isExact && sendWithout(base.layerCount, lacking.signal), pulled]);
+  return isSent || (count > shared && (await sendWithout(count)));
 }
 
 /** An image has one ID in Docker's older image store and others in the containerd store. */

@@ -38,7 +38,7 @@ export async function storedExport(openWhole: () => Readable): Promise<StoredExp
   };
 }
 
-async function storeEntries(archive: Readable, file: FileHandle): Promise<readonly ArchiveEntry[]> {
+export async function storeEntries(archive: Readable, file: FileHandle): Promise<readonly ArchiveEntry[]> {
   const entries = extract();
   archive.on('error', (error) => entries.destroy(error)).pipe(entries);
   const stored: ArchiveEntry[] = [];

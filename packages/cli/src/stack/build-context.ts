@@ -39,10 +39,15 @@ export function missingBuildFile(plan: BuildPlan): string | undefined {
   );
 }
 
+/** Empty if it is not on this machine. */
+export function dockerfileOf(plan: BuildPlan): string {
+  const path = dockerfilePath(plan);
+  return plan.dockerfile ?? (existsSync(path) ? readFileSync(path, 'utf8') : '');
+}
+
 /** Whether the options or the Dockerfile of a build contain this name, so that the build may use that image. */
 export function mentionsImage(plan: BuildPlan, image: string): boolean {
-  const path = dockerfilePath(plan);
-  const dockerfile = plan.dockerfile ?? (existsSync(path) ? readFileSync(path, 'utf8') : '');
+  const dockerfile = dockerfileOf(plan);
   const name = imageBaseName(image);
   const options = plan.args.filter((arg) => /^--build-(?:arg|context)=/.test(arg));
   return [...options, ...dockerfile.split('\n').filter((line) => /^\s*ARG|from/i.test(line))].some((text) =>

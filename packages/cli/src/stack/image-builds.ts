@@ -5,8 +5,9 @@ import { type ImageNode, masked, repositoryOf, withDigest } from '@berth/api';
 import type { BuildPlan } from '@berth/compose';
 import { notPrepared } from '@berth/stack';
 import { deployTag } from '../image/deploy-tags.ts';
+import { type FinalStage, finalStage } from '../image/final-stage.ts';
 import { docker, type LocalImage, localImage } from '../image/local-images.ts';
-import { mentionsImage, replacedDataObstacles } from './build-context.ts';
+import { dockerfileOf, mentionsImage, replacedDataObstacles } from './build-context.ts';
 import type { StackContext } from './stack-context.ts';
 
 /** An image that a deploy has built, or has found in this machine's engine. */
@@ -15,6 +16,7 @@ export interface BuiltImage {
   readonly reference: string;
   readonly image: LocalImage;
   readonly origin: BuildPlan['origin'];
+  readonly stage?: FinalStage | undefined;
 }
 
 export interface Build extends BuildPlan {
@@ -25,9 +27,11 @@ export interface Build extends BuildPlan {
 interface BuildOptions {
   readonly push: boolean;
   readonly nodes: readonly ImageNode[];
-  /** Gets the results so far. */
-  readonly beforeBuild?: ((finished: readonly BuiltImage[]) => void) | undefined;
+  readonly beforeBuild?: BeforeBuild | undefined;
 }
+
+/** Gets the results so far, and the final stage of the next build. */
+export type BeforeBuild = (finished: readonly BuiltImage[], stage: FinalStage | undefined) => void;
 
 /**
  * Builds images with the local Docker Engine, and pushes them or tags them for the namespace. The result is keyed by
@@ -57,10 +61,11 @@ export async function buildImages(
     const platform = platformArguments(plan, { nodes, own: architecture }, terminal);
     const args = plan.args.filter((option) => option !== `--tag=${plan.image}`);
     const inputs = JSON.stringify([args, plan.context, plan.dockerfile, plan.environment]);
+    const stage = finalStage(dockerfileOf(plan), args);
     let image = byInputs.get(inputs);
     if (image === undefined) {
       terminal.line(`building ${plan.image}`);
-      beforeBuild?.([...built.values()]);
+      beforeBuild?.([...built.values()], stage);
       // A new tag can name only the result of this build. The ID that a builder reports may be unknown to the engine.
       const result = `berth-build:${randomUUID()}`;
       await build({ ...plan, args: [...args, ...platform, ...load, `--tag=${result}`] }, checkout?.secrets ?? []).catch(
@@ -86,7 +91,7 @@ export async function buildImages(
     const reference = push
       ? await pushed(plan.image).catch(failed('pushed', 'Check its name and your `docker login`'))
       : own;
-    built.set(plan.image, { reference, image, origin: plan.origin });
+    built.set(plan.image, { reference, image, origin: plan.origin, stage });
   }
   return built;
 }

@@ -3,18 +3,20 @@ import type { ImageNode } from '@berth/api';
 import { isBuildOf } from '@berth/compose';
 import { notPrepared, type ReadStack, warnOfOmission } from '@berth/stack';
 import { messageOf } from '@berth/world';
+import { BaseImages } from '../image/base-images.ts';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
 import { LayerSource } from '../image/layer-source.ts';
 import { docker } from '../image/local-images.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { type BuiltImage, buildImages } from './image-builds.ts';
+import { BasePulls } from './base-pulls.ts';
+import { type BeforeBuild, type BuiltImage, buildImages } from './image-builds.ts';
 import { type ChoiceOptions, chooseImages, type ImageChoices } from './image-choice.ts';
-import { knownNodes, localProgram } from './local-plan.ts';
+import { areLocal, knownNodes, localProgram } from './local-plan.ts';
 import { readPlanAhead } from './shared-client.ts';
 import type { StackContext } from './stack-context.ts';
 
-/** The images of this many nodes are listed during the build. */
+/** The images of this many nodes are listed during the build, and these nodes pull its base image meanwhile. */
 const listedAheadMax = 5;
 
 interface SuppliedImages extends Pick<ImageChoices, 'existing'> {
@@ -37,25 +39,33 @@ export async function supplyImages(
   const nodes = (await knownNodes(shared)) ?? [];
   const choices = { ...options, nodes, program: localProgram(shared, nodes) };
   if (options.push || whole.builds.length === 0) return await provideImages(shared, whole, choices);
-  await using engine = new LayerSource();
+  await using source = new LayerSource();
   const target = new NamespaceImages(shared.client, shared.namespace);
-  void Promise.allSettled(nodes.slice(0, listedAheadMax).map(({ name, ready }) => ready && target.list(name)));
+  const first = nodes.slice(0, listedAheadMax).filter(({ ready }) => ready);
+  void Promise.allSettled(first.map(({ name }) => target.list(name)));
   const output = heldOutput(shared.terminal);
-  // A failed build ends the exports of earlier images, which would keep the command running.
+  // A failed build ends the pulls and the exports of earlier images, which would keep the command running.
   const ended = new AbortController();
   using _exports = { [Symbol.dispose]: () => ended.abort() };
-  const outgoing = ({ image, origin, reference }: BuiltImage) => {
-    const whole = outgoingImage(reference, image, engine);
-    return { ...whole, origin, open: () => addAbortSignal(ended.signal, whole.open()) };
+  const bases = new BaseImages(source.engine);
+  const program = options.registryAuth ? choices.program : {};
+  const pulls = new BasePulls(shared, { program, timeoutMs: options.pullTimeoutMs, signal: ended.signal });
+  const outgoing = ({ image, origin, reference, stage }: BuiltImage) => {
+    const whole = outgoingImage(reference, image, source);
+    const findBase = () => bases.of(image, stage);
+    return { ...whole, origin, findBase, open: () => addAbortSignal(ended.signal, whole.open()) };
   };
   const sent = new Set<string>();
   let sending = Promise.resolve();
-  const supplied = await provideImages(shared, whole, choices, (finished) => {
+  const supplied = await provideImages(shared, whole, choices, (finished, stage) => {
+    // Nodes on this machine may share its engine.
+    if (stage && !areLocal(nodes))
+      void Promise.allSettled(first.map((node) => pulls.pullAhead(node, bases, stage.base)));
     const images = finished.filter(({ reference }) => !sent.has(reference)).map(outgoing);
     for (const { name } of images) sent.add(name);
     sending = sending
       .then(options.beforeSending)
-      .then(() => sendToNodes({ ...shared, terminal: output.terminal }, images, nodes));
+      .then(() => sendToNodes({ ...shared, terminal: output.terminal }, images, { nodes, pulls }));
     sending.catch(() => undefined);
   });
   output.release();
@@ -64,7 +74,7 @@ export async function supplyImages(
   await sending;
   await options.beforeSending?.();
   const rest = [...supplied.built.values()].filter(({ reference }) => !sent.has(reference));
-  await sendToNodes(shared, rest.map(outgoing));
+  await sendToNodes(shared, rest.map(outgoing), { pulls });
   return supplied;
 }
 
@@ -90,7 +100,7 @@ async function provideImages(
   context: StackContext,
   whole: ReadStack,
   options: ChoiceOptions,
-  beforeBuild?: (finished: readonly BuiltImage[]) => void,
+  beforeBuild?: BeforeBuild,
 ): Promise<SuppliedImages> {
   const { nodes, push = false } = options;
   const [built, existing] = [new Map<string, BuiltImage>(), new Map<string, string | undefined>()];
@@ -126,7 +136,7 @@ async function provideImages(
 export async function sendToNodes(
   context: StackContext,
   images: readonly (OutgoingImage & { readonly origin: string })[],
-  known: readonly ImageNode[] = [],
+  { nodes: known = [], pulls }: { readonly nodes?: readonly ImageNode[]; readonly pulls?: BasePulls } = {},
 ): Promise<void> {
   const [first] = images;
   if (first === undefined) return;
@@ -138,5 +148,5 @@ export async function sendToNodes(
   const target = new NamespaceImages(context.client, context.namespace, context.stack);
   const nodes =
     known.length > 0 ? known : await target.nodes().catch((cause: Error) => Promise.reject(explain(first, cause)));
-  await sendImages({ ...context, explain }, target, images, nodes);
+  await sendImages({ ...context, explain, pullBase: pulls?.pull.bind(pulls) }, target, images, nodes);
 }

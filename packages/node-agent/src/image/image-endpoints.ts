@@ -11,10 +11,12 @@ import { type ImageCopyOptions, receiveCopy, sendCopy, storeArchive } from './im
 import { findImageFor, type ImageOwner, markOwner } from './image-ownership.ts';
 import type { ProvidedImage } from './image-provider.ts';
 import { findLayerBlobs, hasLayerChain, listedImages, nameKnownImage, openBaseImage } from './listed-images.ts';
+import type { ProvenBases } from './proven-bases.ts';
 
 export interface ImageEndpointsOptions extends ImageCopyOptions {
   readonly engine: ImageCopyOptions['engine'] & Pick<Engine, 'importImage' | 'listImages'>;
   readonly allowance: ImageAllowance;
+  readonly bases: ProvenBases;
   /** The engine loads an archive that lacks the files of layers which it has. The containerd image store does not. */
   readonly reusesLayers?: boolean;
   /** A deploy has asked for this image of a namespace, and is about to use it. */
@@ -37,13 +39,14 @@ type Reply = readonly [code: number, body: string | object];
 class BadRequest extends Error {}
 
 const inspectionBytesMax = 1024 * 1024;
+const pulls: readonly ImageInspection['pull'][] = ['always', 'base', 'missing', 'never', 'resolve', 'tag'];
 
 /**
  * The images of this node, for the servers.
  *
  * - `/images` is for administrators. GET lists all images, or with `name` checks whether one exists; POST loads any archive.
  * - `/images/NAMESPACE?uid=UID` lists the images of a namespace. POST to `…/load` stores one, and POST to `…/inspect` describes one.
- * - With `content=partial`, a loaded archive has one image, and may lack layers of a listed one.
+ * - With `content=partial`, a loaded archive has one image, and may lack layers of a listed one or of a proven base.
  * - With `content=known`, the body is the content ID of a listed image, which gets the name.
  * - POST to `…/files` gives the versions of project files.
  * - `…/copy` is for the leader. GET reads a recorded image, and POST stores one.
@@ -146,11 +149,14 @@ async function handleNamespaceImages(
     case 'POST inspect': {
       const request = await inspectionOf(call.upload);
       const isShared = imageNamespace(request.name) === undefined;
-      const image = await (isShared
+      const finding = isShared
         ? options.provide(request, owner, call.signal)
-        : findImageFor(options.engine, request.name, owner));
+        : findImageFor(options.engine, request.name, owner);
+      const isBase = isShared && request.pull === 'base';
+      if (isBase) options.bases.add(owner, finding);
+      const image = await finding;
       if (image !== undefined && !isShared) options.onInspected?.(image.id);
-      return image === undefined ? [204, ''] : [200, inspected(image)];
+      return image === undefined ? [204, ''] : [200, { ...inspected(image), ...(isBase && { layers: image.layers }) }];
     }
     default:
       return [405, 'the images of a namespace are listed with GET, and loaded and inspected with POST'];
@@ -158,7 +164,7 @@ async function handleNamespaceImages(
 }
 
 async function load(
-  { architecture, engine, hasContainerdStore, onInspected, reusesLayers }: ImageEndpointsOptions,
+  { architecture, bases, engine, hasContainerdStore, onInspected, reusesLayers }: ImageEndpointsOptions,
   { query, upload }: Call,
   owner: ImageOwner,
   count: (bytes: number) => void,
@@ -169,11 +175,12 @@ async function load(
     throw new BadRequest(`name: must be berth.local/${owner.namespace}/NAME:TAG, got ${JSON.stringify(name)}`);
   if (content !== 'image' && content !== 'partial' && content !== 'known' && content !== 'files')
     throw new BadRequest(`content: must be image, partial, known or files, got ${JSON.stringify(content)}`);
+  const sender = { ...owner, bases: () => bases.of(owner) };
   const openBase =
-    content === 'partial' ? (layers: readonly unknown[]) => openBaseImage(engine, owner, layers, count) : undefined;
-  const hasChain = openBase && reusesLayers ? hasLayerChain.bind(undefined, engine, owner) : undefined;
+    content === 'partial' ? (layers: readonly unknown[]) => openBaseImage(engine, sender, layers, count) : undefined;
+  const hasChain = openBase && reusesLayers ? hasLayerChain.bind(undefined, engine, sender) : undefined;
   const findBlobs = hasContainerdStore
-    ? async (layers: readonly unknown[]) => openBase && (await findLayerBlobs(engine, owner, layers, onInspected))
+    ? async (layers: readonly unknown[]) => openBase && (await findLayerBlobs(engine, sender, layers, onInspected))
     : undefined;
   const destination = { architecture, findBlobs, hasChain, name, openBase };
   if (content === 'known') await nameKnownImage(engine, owner, upload, name);
@@ -198,13 +205,14 @@ async function inspectionOf(upload: AsyncIterable<Buffer>): Promise<ImageInspect
   // The name becomes a part of a path of the engine's API.
   if (typeof name !== 'string' || !/^[\w[][\w.:@/\]-]{0,400}$/.test(name) || /\/\.*(?:\/|$)/.test(name))
     throw new BadRequest(`name: must be the name of an image, got ${JSON.stringify(name)}`);
-  if (pull !== 'always' && pull !== 'missing' && pull !== 'never' && pull !== 'resolve' && pull !== 'tag')
-    throw new BadRequest(`pull: must be always, missing, never, resolve or tag, got ${JSON.stringify(pull)}`);
+  const known = pulls.find((each) => each === pull);
+  if (known === undefined)
+    throw new BadRequest(`pull: must be always, base, missing, never, resolve or tag, got ${JSON.stringify(pull)}`);
   const isData = (data: unknown) =>
     typeof data === 'object' && data !== null && Object.values(data).every((each) => typeof each === 'string');
   if (!Array.isArray(pullSecrets) || !pullSecrets.every(isData))
     throw new BadRequest('pullSecrets: must be a list with the data of Secrets');
-  return { name, pull, pullSecrets };
+  return { name, pull: known, pullSecrets };
 }
 
 function fieldsOf(text: string): Readonly<Record<string, unknown>> {

@@ -1,8 +1,10 @@
 import {
   type Container,
+  digestsOf,
   hasDigest,
   type ImageInspection,
   imageNamespace,
+  isSameRepository,
   type Pod,
   repositoryOf,
   shortImageName,
@@ -219,6 +221,7 @@ export class EngineImageProvider implements ImageProvider {
     const { defaultRegistry, engine, onUse, passedTags, recorded } = this.#options;
     const credentials = credentialsIn(pullSecrets, name, defaultRegistry);
     if (pull === 'resolve') return await this.#resolve(name, credentials);
+    if (pull === 'base') return await this.#base(name, credentials, signal);
     // A loaded image follows its name, so only a pull of the name replaces it.
     const isTag = !hasDigest(name) && recorded?.entryOf(name) === undefined;
     if (pull === 'tag' || (pull === 'always' && isTag)) {
@@ -243,6 +246,26 @@ export class EngineImageProvider implements ImageProvider {
     if (!isUsable) onUse?.(image?.id ?? '');
     const isPassed = image !== undefined && isTag && pull !== 'always' && (await passedTags?.has(name, image.id));
     return isPassed ? { ...image, isPassed } : image;
+  }
+
+  /** The registry is asked even if the node has the image, because only it knows who may read the layers. */
+  async #base(name: string, given: readonly RegistryCredentials[], signal: AbortSignal): Promise<ImageRecord> {
+    const { engine, onUse, privateImages } = this.#options;
+    // A public image is pulled without the login, so that it stays open to all pods.
+    const open = given.length === 0 ? undefined : await this.#resolve(name, []).catch(() => undefined);
+    const credentials = open === undefined ? given : [];
+    const [reference = name] = (open ?? (await this.#resolve(name, credentials))).names;
+    // An engine may find an image by its digest alone, for which another registry could vouch.
+    const isNamed = (own: string) => isSameRepository(own, reference) && own.endsWith(`@${digestsOf([reference])}`);
+    let image = await engine.inspectImage(reference);
+    if (image?.names.some(isNamed) !== true) {
+      if (credentials.length > 0) await privateImages?.guard(reference);
+      await this.#pull(reference, credentials, signal);
+      image = await engine.inspectImage(reference);
+      if (image === undefined) throw new EngineError('registry', `${reference} was removed after its pull`);
+      onUse?.(image.id);
+    }
+    return image;
   }
 
   /** The pull of a tag moves it, which is no request of a user. */
@@ -279,9 +302,10 @@ export class EngineImageProvider implements ImageProvider {
     throw failure ?? new EngineError('invalid', 'this engine cannot ask a registry');
   }
 
-  async #hasCredentialsFor({ id }: ImageRecord, credentials: readonly RegistryCredentials[]): Promise<boolean> {
+  async #hasCredentialsFor(image: ImageRecord, credentials: readonly RegistryCredentials[]): Promise<boolean> {
     const { privateImages, verifiesCredentials } = this.#options;
-    return verifiesCredentials !== true || (await privateImages?.mayUse(id, credentials)) === true;
+    const isChecked = verifiesCredentials === true || privateImages?.isGuarded(image) === true;
+    return !isChecked || (await privateImages?.mayUse(image.id, credentials)) === true;
   }
 
   async #find(image: string, owner: ImageOwner): Promise<ImageRecord | undefined> {

@@ -1,12 +1,15 @@
 import type { Readable } from 'node:stream';
 import { hasDigest, isNamespaceImage, isOwnerTag, type ListedImage } from '@berth/api';
-import type { Engine } from '../engine/engine.ts';
+import type { Engine, ImageRecord } from '../engine/engine.ts';
 import type { StoredBlob } from '../engine/layer-blobs.ts';
 import { ArchiveError } from './image-archive.ts';
 import { type ImageOwner, mayUse } from './image-ownership.ts';
 
 type ImageEngine = Pick<Engine, 'inspectImage' | 'listImages' | 'saveImage'>;
 type Viewer = ImageOwner | 'administrator';
+/** `bases` gives the images that a registry has let the namespace read. */
+type Sender = (ImageOwner & { bases?(): Promise<readonly ImageRecord[]> }) | 'administrator';
+type LayerHolder = Pick<ListedImage, 'id' | 'layers' | 'sizeBytes'>;
 
 /** The images that a namespace has loaded onto this node, or all of them for an administrator. */
 export async function listedImages(engine: ImageEngine, viewer: Viewer): Promise<readonly ListedImage[]> {
@@ -29,19 +32,34 @@ function visibleNames(names: readonly string[], viewer: Viewer): readonly string
 }
 
 /**
- * Opens the smallest image with the layers that an upload has left out. Only the images that are listed for the sender
- * count, so a digest gives no access to the layer of another. `count` can refuse the image's size by throwing.
+ * The images with fitting layers from which an upload may take them: those that are listed for the sender, or else its
+ * proven bases. So a digest gives no access to the layer of another.
  */
+async function holdersFor(
+  engine: ImageEngine,
+  sender: Sender,
+  fits: (layers: readonly unknown[]) => boolean,
+): Promise<readonly LayerHolder[]> {
+  const isFitting = ({ layers }: LayerHolder): boolean => layers !== undefined && fits(layers);
+  const listed = (await listedImages(engine, sender)).filter(isFitting);
+  if (listed.length > 0 || sender === 'administrator') return listed;
+  return ((await sender.bases?.()) ?? []).filter(isFitting);
+}
+
+function hasAll(wanted: readonly unknown[]): (layers: readonly unknown[]) => boolean {
+  return (layers) => new Set(wanted).isSubsetOf(new Set(layers));
+}
+
+/** Opens the smallest image with the layers that an upload has left out. `count` can refuse its size by throwing. */
 export async function openBaseImage(
   engine: ImageEngine,
-  sender: Viewer,
+  sender: Sender,
   missing: readonly unknown[],
   count?: (bytes: number) => void,
 ): Promise<Readable> {
-  const wanted = new Set(missing);
-  const [base] = (await listedImages(engine, sender))
-    .filter(({ layers }) => wanted.isSubsetOf(new Set(layers)))
-    .sort((one, other) => one.sizeBytes - other.sizeBytes);
+  const [base] = (await holdersFor(engine, sender, hasAll(missing))).toSorted(
+    (one, other) => one.sizeBytes - other.sizeBytes,
+  );
   if (base === undefined)
     throw new ArchiveError(
       'none of your images on this node has the layers that the archive lacks: send the whole archive',
@@ -50,21 +68,19 @@ export async function openBaseImage(
   return await engine.saveImage(base.id);
 }
 
-/** Whether an image that is listed for the sender begins with these layers. */
-export async function hasLayerChain(engine: ImageEngine, sender: Viewer, chain: readonly unknown[]): Promise<boolean> {
-  const listed = await listedImages(engine, sender);
-  return listed.some(({ layers }) => layers !== undefined && chain.every((digest, index) => digest === layers[index]));
+/** Whether an image of the sender begins with these layers. */
+export async function hasLayerChain(engine: ImageEngine, sender: Sender, chain: readonly unknown[]): Promise<boolean> {
+  return (await holdersFor(engine, sender, (layers) => chain.every((digest, at) => digest === layers[at]))).length > 0;
 }
 
-/** The blobs of the layers that an upload has left out, from one listed image. `onUse` gets its ID. */
+/** The blobs of the layers that an upload has left out, from one image of the sender. `onUse` gets its ID. */
 export async function findLayerBlobs(
   engine: ImageEngine,
-  sender: Viewer,
+  sender: Sender,
   missing: readonly unknown[],
   onUse?: (imageId: string) => void,
 ): Promise<ReadonlyMap<unknown, StoredBlob> | undefined> {
-  for (const { id, layers = [] } of await listedImages(engine, sender)) {
-    if (!new Set(missing).isSubsetOf(new Set(layers))) continue;
+  for (const { id, layers = [] } of await holdersFor(engine, sender, hasAll(missing))) {
     const blobs = (await engine.inspectImage(id))?.layerBlobs;
     if (blobs?.length !== layers.length) continue;
     onUse?.(id);

@@ -1,13 +1,15 @@
 import { createHash } from 'node:crypto';
-import { imageOrigin } from '@berth/api';
+import { digestsOf, hasDigest, imageNamespace, imageOrigin } from '@berth/api';
 import { KeyedMutex, writeFileAtomically } from '@berth/world';
-import type { Engine, RegistryCredentials } from '../engine/engine.ts';
+import type { Engine, ImageRecord, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import { readText } from '../volume/files/agent-files.ts';
 
 /** Credentials that are remembered for one image. A pod with older ones makes the agent ask the registry again. */
 const credentialsMax = 100;
+/** A further private base image is refused. A start of the agent forgets those that the engine no longer has. */
+const guardedMax = 4_096;
 
 /** A pull with credentials that is in progress. Its image counts as private until the outcome is recorded. */
 interface OpenPull {
@@ -19,6 +21,7 @@ interface OpenPull {
 interface StoredRecord {
   readonly images: Readonly<Record<string, readonly string[]>>;
   readonly pulls: readonly OpenPull[];
+  readonly guarded?: readonly string[];
 }
 
 type ImageEngine = Pick<Engine, 'inspectImage' | 'listImages'>;
@@ -34,6 +37,8 @@ export class PrivateImages {
   /** Hashes of credentials, by image id. */
   readonly #images = new Map<string, readonly string[]>();
   readonly #pulls = new Set<OpenPull>();
+  /** The digests of private base images. */
+  #guarded = new Set<string>();
   readonly #writes = new KeyedMutex();
 
   private constructor(path: string, engine: ImageEngine, log: Log) {
@@ -48,12 +53,14 @@ export class PrivateImages {
     if (text === undefined) return record;
     const present = await engine.listImages();
     try {
-      const { images, pulls } = JSON.parse(text) as StoredRecord;
+      const { guarded, images, pulls } = JSON.parse(text) as StoredRecord;
+      record.#guarded = new Set(guarded).intersection(new Set(present.flatMap(({ names }) => digestsOf(names))));
       for (const { id } of present) if (images[id] !== undefined) record.#images.set(id, [...images[id]]);
       for (const pull of pulls) record.#pulls.add(pull);
     } catch (error) {
       log.warn({ path, error: messageOf(error) }, 'the file is damaged: every image from a registry counts as private');
       for (const image of present) if (imageOrigin(image) !== 'local') record.#images.set(image.id, []);
+      record.#guarded = new Set(present.flatMap(({ names }) => digestsOf(names)));
     }
     for (const pull of record.#pulls) await record.#close(pull, undefined);
     return record;
@@ -66,6 +73,23 @@ export class PrivateImages {
         return false;
     const accepted = this.#images.get(imageId);
     return accepted === undefined || credentials.some((each) => accepted.includes(hashOf(each)));
+  }
+
+  /**
+   * Before the pull of a private base image. If its layers were uploaded instead, no other namespace could run them. So
+   * pods need credentials for it even on a node that verifies no others.
+   */
+  async guard(reference: string): Promise<void> {
+    const guarded = this.#guarded.union(new Set(digestsOf([reference])));
+    if (guarded.size > guardedMax) throw new EngineError('invalid', `the node has ${guardedMax} private base images`);
+    this.#guarded = guarded;
+    await this.#save();
+  }
+
+  /** Whether the image is on the node only as a private base image, or also as an image of namespaces. */
+  isGuarded({ names }: Pick<ImageRecord, 'names'>): boolean {
+    const shared = names.filter((name) => imageNamespace(name) === undefined);
+    return shared.length > 0 && shared.every(hasDigest) && new Set(digestsOf(shared)).isSubsetOf(this.#guarded);
   }
 
   /** Runs a pull and records its outcome. */
@@ -115,7 +139,11 @@ export class PrivateImages {
   /** A full disk does not stop pulls: the record in memory still holds. */
   #save(): Promise<void> {
     return this.#writes.run('', async () => {
-      const record: StoredRecord = { images: Object.fromEntries(this.#images), pulls: [...this.#pulls] };
+      const record: StoredRecord = {
+        images: Object.fromEntries(this.#images),
+        pulls: [...this.#pulls],
+        guarded: [...this.#guarded],
+      };
       await writeFileAtomically(this.#path, JSON.stringify(record)).catch((error: unknown) =>
         this.#log.warn({ path: this.#path, error: messageOf(error) }, 'cannot save the record of private images'),
       );

@@ -14,6 +14,7 @@ import {
 import { EngineError } from '../../src/engine/engine-error.ts';
 import { ImageAllowance } from '../../src/image/image-allowance.ts';
 import { EngineImageProvider } from '../../src/image/image-provider.ts';
+import { ProvenBases } from '../../src/image/proven-bases.ts';
 import { agentEndpoints } from '../../src/metrics/metrics-server.ts';
 import { ConfigStore } from '../../src/pod-spec/config-store.ts';
 import { aPod } from '../support/fake-node.ts';
@@ -60,6 +61,7 @@ beforeEach(async () => {
         recorded: { entryOf: () => undefined, refresh: async () => undefined, trackLoad: (load) => load() },
         space: { write: () => expect.unreachable() },
         allowance: new ImageAllowance(engine, async () => undefined),
+        bases: new ProvenBases(realWorld.clock),
         onLoaded: (namespace) => loadedFor.push(namespace),
         provide: provider.provide.bind(provider),
       },
@@ -230,7 +232,7 @@ describe('an image of a namespace', () => {
 test.each([
   ['{"name": "../containers/x"}', 'name: must be the name of an image'],
   ['{"name": "a/../../containers/x"}', 'name: must be the name of an image'],
-  ['{"name": "a", "pull": "often"}', 'pull: must be always, missing, never, resolve or tag'],
+  ['{"name": "a", "pull": "often"}', 'pull: must be always, base, missing, never, resolve or tag'],
   ['{"name": "a", "pullSecrets": [1]}', 'pullSecrets: must be a list'],
   ['{', 'the body must be JSON'],
   ['{"name": "a", "pull": "missing"}', 'manifest unknown'],

@@ -132,8 +132,9 @@ export interface ImageInspection {
   /**
    * `resolve` pulls nothing, and gives only the digest that the tag has in the registry. `tag` is like `missing` for
    * `TAG@DIGEST`, and notes that a stack runs this image for the tag. Neither it nor `always` moves a tag that exists.
+   * `base` always asks the registry, pulls by digest, and lets the namespace's uploads leave out the image's layers.
    */
-  readonly pull: 'always' | 'missing' | 'never' | 'resolve' | 'tag';
+  readonly pull: 'always' | 'base' | 'missing' | 'never' | 'resolve' | 'tag';
   /** The `data` of pull secrets. */
   readonly pullSecrets: readonly Readonly<Record<string, string>>[];
 }
@@ -155,6 +156,8 @@ export interface InspectedImage {
   readonly contentId?: string;
   /** The digests that the engine lists for it, as `sha256:…`. A registry may lack them. */
   readonly digests: readonly string[];
+  /** Only for `pull: base`. As in `ListedImage`. */
+  readonly layers?: readonly string[];
   /** No user has moved the tag since Berth has set it, or has pulled another image for it. */
   readonly isPassed?: true;
   /** Paths of its `VOLUME` instructions. */
