@@ -39,6 +39,8 @@ export async function bundleFor(args: readonly string[]): Promise<CommandBundle 
 function isBundledCommand(args: readonly string[]): boolean {
   const [first = ''] = args;
   const flag = /^--(?:context|kubeconfig)(=|$)/.exec(first);
+  // With `--from`, a command opens a backup with the code of a server.
+  if (first === 'backup') return !args.some((word) => word.startsWith('--from'));
   return flag === null ? bundledCommands.has(first) : isBundledCommand(args.slice(flag[1] === '=' ? 1 : 2));
 }
 

@@ -323,7 +323,8 @@ const inspectionPath = /^\/apis\/[^/]+\/v1\/namespaces\/[^/]+\/nodeimages\/[^/]+
 function isShort({ path, query, signal, stream }: ApiRequest): boolean {
   const isObject = /^\/(?:api|apis\/[^/]+)\/[^/]+(?:\/namespaces\/[^/]+)?(?:\/[^/?]+){1,2}$/.test(path);
   const isGroup = /^\/apis\/[^/?]+$/.test(path);
-  const isPlain = isGroup || inspectionPath.test(path) || (isObject && !path.includes('/storedbackups'));
+  const isComputed = /^\/berth\/v1\/(?:health|survival\/[^/]+)$/.test(path);
+  const isPlain = isGroup || isComputed || inspectionPath.test(path) || (isObject && !path.includes('/storedbackups'));
   return isPlain && (signal ?? stream ?? query?.['watch']) === undefined;
 }
 

@@ -14,6 +14,7 @@ import { stackCopyCommands } from './stack-copy-commands.ts';
 import { stackEnvCommand } from './stack-env-command.ts';
 import {
   type NamespaceFlags,
+  reading,
   type WaitFlags,
   type WithStack,
   withNamespaceFlag,
@@ -60,10 +61,11 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
   const withStack: WithStack = (name, flags, work, options) =>
     withClient(async (client) => {
       try {
-        const { namespaceOf } = await import('../stack/stack-context.ts');
+        const { inFoundNamespace, namespaceOf } = await import('../stack/stack-context.ts');
         const finding = namespaceOf(client, name, flags.namespace);
         const dockerVolumes = async () => (await import('../volume/docker-volumes.ts')).dockerVolumes();
         const likely = { client, dockerVolumes, terminal, world, stack: name, namespace: flags.namespace ?? name };
+        if (options?.beginsWithReads && flags.copy === undefined) return await inFoundNamespace(likely, finding, work);
         const [namespace, own, { webClient: web }] = await Promise.all([
           finding,
           options?.readsAhead ? import('../stack/shared-client.ts').then((each) => each.readingAhead(likely)) : likely,
@@ -89,11 +91,13 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
   withJsonFlag(withCopyFlag(withNamespaceFlag(stack.command('ps <name>'))))
     .description('list the services of a stack with their replicas and ports; exit code 1 if one is not ready')
     .action(async (name: string, flags: ListFlags) =>
-      withStack(name, flags, async (context) => (await import('../stack/stack-tables.ts')).showStack(context, flags)),
+      reading(withStack)(name, flags, async (context) =>
+        (await import('../stack/stack-tables.ts')).showStack(context, flags),
+      ),
     );
-  addLogs(stack.command('logs <name> [services...]'), withStack);
+  addLogs(stack.command('logs <name> [services...]'), reading(withStack));
   addRequests(stack.command('requests <name>'), withStack);
-  addTimeline(stack.command('timeline <name>'), withStack);
+  addTimeline(stack.command('timeline <name>'), reading(withStack));
   addReleases(stack, withStack);
   stackCopyCommands(stack, withStack);
   stackServiceCommands(stack, withStack);
@@ -175,8 +179,11 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     .description('show what deploy would change; exit code 1 if there are changes')
     .option(...noAuth)
     .action(async (name: string, flags: DiffFlags) =>
-      withStack(name, flags, async (context) =>
-        (await import('../stack/checkout-deploy.ts')).diffCheckout(context, flags),
+      withStack(
+        name,
+        flags,
+        async (context) => (await import('../stack/checkout-deploy.ts')).diffCheckout(context, flags),
+        { readsAhead: true },
       ),
     );
 }
@@ -185,7 +192,7 @@ function addReleases(stack: Command, withStack: WithStack): void {
   withJsonFlag(withNamespaceFlag(stack.command('history <name>')))
     .description('list the releases of a stack with their result, user, Git commit and images')
     .action(async (name: string, flags: ListFlags) =>
-      withStack(name, flags, async (context) =>
+      reading(withStack)(name, flags, async (context) =>
         (await import('../stack/stack-history.ts')).showHistory(context, flags),
       ),
     );

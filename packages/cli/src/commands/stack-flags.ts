@@ -21,8 +21,18 @@ export type WithStack = (
   name: string,
   flags: NamespaceFlags,
   work: (context: StackContext) => Promise<number>,
-  options?: { readonly readsAhead: boolean; readonly exitCodeOf?: (error: unknown) => Promise<number> },
+  options?: {
+    readonly readsAhead?: boolean;
+    /** See `inFoundNamespace`. */
+    readonly beginsWithReads?: boolean;
+    readonly exitCodeOf?: (error: unknown) => Promise<number>;
+  },
 ) => Promise<void>;
+
+/** For commands that do nothing before the response to their first read. */
+export function reading(withStack: WithStack): WithStack {
+  return (name, flags, work) => withStack(name, flags, work, { beginsWithReads: true });
+}
 
 const defaultTimeoutSeconds = 600;
 

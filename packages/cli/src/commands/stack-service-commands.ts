@@ -4,9 +4,9 @@ import type { StackContext } from '../stack/stack-context.ts';
 import type { ExecFlags } from '../stack/stack-exec.ts';
 import type { RunFlags } from '../stack/stack-run.ts';
 import { collected, seconds, wholeNumber } from './flag-values.ts';
+import { reading, type WithStack } from './stack-flags.ts';
 
 type Flags<T = object> = T & { readonly namespace?: string };
-type WithStack = (name: string, flags: Flags, work: (context: StackContext) => Promise<number>) => Promise<void>;
 
 const timeoutSeconds = 600;
 const inFile = 'set this in the Compose file, and deploy it';
@@ -52,7 +52,7 @@ export function stackServiceCommands(stack: Command, withStack: WithStack): void
     withCopyFlag(add(stack, 'exec <name> <service> <command...>', 'run a command in a running replica of a service')),
   )
     .option(...index)
-    .action(processAction<ExecFlags>(withStack, async () => (await containers()).execInService));
+    .action(processAction<ExecFlags>(reading(withStack), async () => (await containers()).execInService));
   withProcessFlags(add(stack, 'run <name> <service> [command...]', 'run a command in a new container of a service'))
     .option('--entrypoint <command>', 'replace the entry point')
     .option('--no-deps', 'do not start the services that it depends on, or wait for them')
@@ -62,7 +62,9 @@ export function stackServiceCommands(stack: Command, withStack: WithStack): void
     .option(...copyFlag)
     .option(...index)
     .action((name: string, from: string, to: string, flags: Flags<Pick<ExecFlags, 'index'>>) =>
-      withStack(name, flags, async (context) => (await containers()).copyWithService(context, from, to, flags)),
+      reading(withStack)(name, flags, async (context) =>
+        (await containers()).copyWithService(context, from, to, flags),
+      ),
     );
   add(
     stack,
@@ -72,7 +74,7 @@ export function stackServiceCommands(stack: Command, withStack: WithStack): void
     .option(...copyFlag)
     .option(...index)
     .action((name: string, service: string, ports: readonly string[], flags: Flags<Pick<ExecFlags, 'index'>>) =>
-      withStack(name, flags, async (context) => {
+      reading(withStack)(name, flags, async (context) => {
         const pod = await (await containers()).replicaName(context, service, flags);
         const options = { namespace: context.namespace, address: '127.0.0.1' };
         return (await import('./port-forward.ts')).portForward(context.client, context.terminal, pod, ports, options);
@@ -80,7 +82,7 @@ export function stackServiceCommands(stack: Command, withStack: WithStack): void
     );
   add(stack, 'top <name> [services...]', 'list the processes of the given services, or of all services').action(
     (name: string, services: readonly string[], flags: Flags) =>
-      withStack(name, flags, async (context) => (await containers()).showProcesses(context, services)),
+      reading(withStack)(name, flags, async (context) => (await containers()).showProcesses(context, services)),
   );
   add(
     stack,

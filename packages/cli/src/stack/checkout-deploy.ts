@@ -132,8 +132,8 @@ export async function diffCheckout(
   given: StackContext,
   flags: ProjectFlags & { readonly registryAuth: boolean },
 ): Promise<number> {
-  const context = withRetries(given);
-  const read = await readCheckout(given, flags);
+  const context = sharing(readingAhead(given));
+  const read = await readCheckout(context, flags);
   if (read === undefined) return 1;
   const { factsFor } = await deploySource(context, read, flags);
   return await (await import('./stack-changes.ts')).showChanges(context, read, { ...flags, factsFor });

@@ -4,15 +4,20 @@ import { claimsIn, type LiveService, podSpecsOf } from '@berth/stack';
 import { ifStatus, itemsOf } from '../volume/volume-access.ts';
 import type { StackContext } from './stack-context.ts';
 
-/** Describes the unfinished rollbacks, restores and imports of the services' volumes, if the user may list them. */
-export async function restoreNotes(
-  { client, namespace, stack }: StackContext,
+/** Empty if the user may not list them. */
+export async function visibleRestores({ client, namespace }: StackContext): Promise<readonly Restore[]> {
+  return (await itemsOf<Restore>(client, restoresPath(namespace)).catch(ifStatus(403)).catch(ifStatus(404))) ?? [];
+}
+
+/** Describes the unfinished rollbacks, restores and imports of the services' volumes. */
+export function restoreNotes(
+  { namespace, stack }: StackContext,
+  restores: readonly Restore[],
   services: readonly LiveService[],
   release: { readonly isActive: boolean },
-): Promise<readonly string[]> {
+): readonly string[] {
   const claims = podSpecsOf(services.map(({ workload }) => workload)).flatMap(claimsIn);
-  const restores = await itemsOf<Restore>(client, restoresPath(namespace)).catch(ifStatus(403)).catch(ifStatus(404));
-  return (restores ?? [])
+  return restores
     .filter((restore) => !isRestoreFinished(restore))
     .filter(({ spec }) => spec.objects?.stack === stack || spec.claims.some(({ name }) => claims.includes(name)))
     .map((restore) => {

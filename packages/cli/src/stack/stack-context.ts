@@ -2,6 +2,7 @@ import type { IsLiteral } from '@berth/api';
 import { type DeployContext, type SharingClient, stackNamespace } from '@berth/stack';
 import type { World } from '@berth/world';
 import { type ApiClient, ServerUnreachable } from '../client/api-client.ts';
+import { ProvisionalClient } from '../client/provisional-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { DockerVolume } from '../volume/docker-volumes.ts';
 import type { WebClient } from './web-client.ts';
@@ -39,6 +40,24 @@ export async function namespaceOf(client: ApiClient, stack: string, named: strin
       return client.namespace;
     },
   });
+}
+
+/**
+ * Starts the work in the likely namespace while the real one is being found, which saves a round trip. If that is another
+ * one, the work starts again. So it must print, ask and consume nothing before its first response.
+ */
+export async function inFoundNamespace<T>(
+  likely: StackContext,
+  finding: Promise<string>,
+  work: (context: StackContext) => Promise<T>,
+): Promise<T> {
+  const confirmed = Promise.withResolvers<void>();
+  const early = work({ ...likely, client: new ProvisionalClient(likely.client, confirmed.promise) });
+  early.catch(() => undefined);
+  const namespace = await finding;
+  if (namespace !== likely.namespace) return await work({ ...likely, namespace });
+  confirmed.resolve();
+  return await early;
 }
 
 export { stackCommandLine } from '@berth/stack';

@@ -1,4 +1,5 @@
 // The commands that use the running containers of a stack.
+import { setImmediate } from 'node:timers/promises';
 import type { Pod } from '@berth/api';
 import { isStoppedService, type ResolvedService, resolveService, serviceNames } from '@berth/stack';
 import { startPodCommand } from '../client/pod-command.ts';
@@ -50,7 +51,9 @@ export async function execInService(
   const { client, namespace } = context;
   if (command.length === 0) throw new Error(`expected a command after ${name}`);
   const { tty, variables } = processSettings(flags);
-  const service = resolveService(context, await deployedServices(context), name);
+  // The library for the streams loads while the requests travel.
+  const [services] = await Promise.all([deployedServices(context), setImmediate().then(() => import('ws'))]);
+  const service = resolveService(context, services, name);
   const pod = replicaOf(context, service, flags).metadata.name ?? '';
   const { detach, user, workdir } = flags;
   const env = [...variables].map((pair) => pair.join('='));
@@ -90,31 +93,43 @@ export async function copyWithService(
   return 0;
 }
 
+/** Each needs a connection of its own. Further replicas wait. */
+const concurrentReplicas = 8;
+
 /** `berth stack top`: the engine lists the processes, so the image needs no `ps`. Exit code 1 if a replica is missing. */
 export async function showProcesses(context: StackContext, names: readonly string[]): Promise<number> {
   const { client, namespace, terminal } = context;
   const all = await deployedServices(context);
   const services = (names.length > 0 ? names : serviceNames(all)).map((name) => resolveService(context, all, name));
   const { waitForExit } = await import('../client/pod-files.ts');
+  const replicas = services.flatMap(({ container, replicas: pods }) =>
+    pods.map(({ metadata }, index) => ({ container: container.name, pod: metadata.name ?? '', number: index + 1 })),
+  );
+  const lists = new Map<object, readonly (readonly string[])[] | Error>();
+  const waiting = replicas.values();
+  const ask = async (): Promise<void> => {
+    for (const replica of waiting)
+      try {
+        const request = { ...replica, namespace, command: ['ps'], stdin: false, tty: false, settings: { top: true } };
+        lists.set(replica, JSON.parse((await waitForExit(await startPodCommand(client, request))).outputText));
+      } catch (error) {
+        lists.set(replica, error as Error);
+      }
+  };
+  await Promise.all(Array.from({ length: concurrentReplicas }, ask));
   const table: (readonly string[])[] = [];
   let code = 0;
-  for (const {
-    container: { name: container },
-    replicas,
-  } of services)
-    for (const [index, { metadata }] of replicas.entries())
-      try {
-        const request = { namespace, pod: metadata.name ?? '', container, command: ['ps'], stdin: false, tty: false };
-        const { outputText } = await waitForExit(
-          await startPodCommand(client, { ...request, settings: { top: true } }),
-        );
-        const [titles = [], ...rows] = JSON.parse(outputText) as readonly (readonly string[])[];
-        table[0] = ['SERVICE', '#', ...titles];
-        table.push(...rows.map((row) => [container, String(index + 1), ...row]));
-      } catch (error) {
-        terminal.error(`berth: replica ${index + 1} of ${container}: ${(error as Error).message}`);
-        code = 1;
-      }
+  for (const replica of replicas) {
+    const [{ container, number }, list = []] = [replica, lists.get(replica)];
+    if (list instanceof Error) {
+      terminal.error(`berth: replica ${number} of ${container}: ${list.message}`);
+      code = 1;
+    } else {
+      const [titles = [], ...rows] = list;
+      table[0] = ['SERVICE', '#', ...titles];
+      table.push(...rows.map((row) => [container, String(number), ...row]));
+    }
+  }
   for (const line of formatTable(table.map((row) => row.map(cellText)))) terminal.line(line);
   return code;
 }

@@ -1,4 +1,5 @@
 import { trafficText, watchedRelease } from '@berth/api/health';
+import type { StackRelease } from '@berth/api/stack';
 import { hasVerdict } from '@berth/api/stack';
 import {
   liveServices,
@@ -24,10 +25,11 @@ const columns = ['release', 'result', 'time', 'user', 'commit', 'images'] as con
 /** `berth stack history`: lists the releases, oldest first. */
 export async function showHistory(context: StackContext, { output }: OutputFlags): Promise<number> {
   const { stack, terminal } = context;
-  const [releases, copies, moves] = await Promise.all([
+  const [releases, copies, moves, operations = []] = await Promise.all([
     stackReleases(context),
     stackCopies(context),
     moveHistory(context),
+    output === 'json' ? [] : releaseObjects(context),
   ]);
   // This fails if the stack does not exist.
   if (releases.length === 0) await deployedServices(context);
@@ -55,8 +57,8 @@ export async function showHistory(context: StackContext, { output }: OutputFlags
   else for (const line of formatTable([shown.map((each) => each.toUpperCase()), ...rows])) terminal.line(line);
   if (output !== 'json' && moves.length > 0)
     for (const line of ['', ...formatTable(moveRows(moves))]) terminal.line(line);
-  if (output !== 'json') await explainFailure(context, releases);
-  if (output !== 'json') await explainTraffic(context);
+  if (output !== 'json') await explainFailure(context, releases, operations);
+  if (output !== 'json') explainTraffic(context, operations);
   const last = copies.findLast((each) => (each.spec.purpose ?? 'Rehearsal') === 'Rehearsal' && hasVerdict(each));
   const { finishedAt = '', message, phase } = last?.status ?? {};
   if (last !== undefined && phase !== 'Passed' && finishedAt > (releases.at(-1)?.time ?? ''))
@@ -67,17 +69,21 @@ export async function showHistory(context: StackContext, { output }: OutputFlags
 }
 
 /** After a failure, the last row is not the release that runs. */
-async function explainFailure(context: StackContext, releases: readonly Release[]): Promise<void> {
+async function explainFailure(
+  context: StackContext,
+  releases: readonly Release[],
+  operations: readonly StackRelease[],
+): Promise<void> {
   const newest = releases.at(-1);
   if (newest?.result !== 'failed') return;
-  const [operations = [], live] = await Promise.all([releaseObjects(context), liveServices(context)]);
+  const live = await liveServices(context);
   const [cause, serving] = [releaseFailure(newest, operations), servingRelease(releases, live)];
   if (cause !== undefined) context.terminal.error(plainText(`Release ${newest.number} has failed: ${cause}.`));
   if (serving !== undefined) context.terminal.error(`Release ${serving.number} is running.`);
 }
 
-async function explainTraffic(context: StackContext): Promise<void> {
-  const { release, traffic } = watchedRelease((await releaseObjects(context)) ?? [])?.status ?? {};
+function explainTraffic(context: StackContext, operations: readonly StackRelease[]): void {
+  const { release, traffic } = watchedRelease(operations)?.status ?? {};
   const remedy = traffic?.command === undefined ? '' : ` To return, run "${traffic.command}".`;
   if (traffic !== undefined) context.terminal.error(plainText(`Release ${release} ${trafficText(traffic)}.${remedy}`));
 }

@@ -27,7 +27,7 @@ import { formatTable } from '../terminal/table.ts';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
 import { missingBackupLines } from './backup-warning.ts';
 import { deployedServices } from './deployed-services.ts';
-import { restoreNotes } from './restore-notes.ts';
+import { restoreNotes, visibleRestores } from './restore-notes.ts';
 import { portRanges } from './rollout-report.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { shownCopyName } from './stack-copies.ts';
@@ -42,7 +42,11 @@ interface FoundStacks {
 }
 
 /** The stacks of one namespace or of the cluster. A user who may not list all namespaces gets that of the current context. */
-export async function findStacks(client: StackContext['client'], flags: ListFlags = {}): Promise<FoundStacks> {
+export async function findStacks(client: StackContext['client']): Promise<FoundStacks> {
+  return await withoutCopies(client, await placesOfWorkloads(client, {}));
+}
+
+async function placesOfWorkloads(client: StackContext['client'], flags: ListFlags): Promise<FoundStacks['places']> {
   const workloadsIn = async (namespace: string | undefined): Promise<readonly StackObject[]> => {
     const lists = [resources.deployments, resources.daemonSets, resources.jobs, resources.cronJobs].map((kind) =>
       client.json<{ readonly items: readonly StackObject[] }>({
@@ -62,6 +66,11 @@ export async function findStacks(client: StackContext['client'], flags: ListFlag
     const [stack = '', namespace = ''] = [metadata.labels?.[stackLabel], metadata.namespace];
     places.set(`${namespace}/${stack}`, { stack, namespace });
   }
+  return places;
+}
+
+async function withoutCopies(client: StackContext['client'], all: FoundStacks['places']): Promise<FoundStacks> {
+  const places = new Map(all);
   const copies = (await Promise.all([...places.values()].map((place) => stackCopies({ client, ...place })))).flat();
   for (const copy of copies) places.delete(`${copyNamespace(copy)}/${copy.spec.stack}`);
   return { places, copies };
@@ -69,11 +78,15 @@ export async function findStacks(client: StackContext['client'], flags: ListFlag
 
 /** `berth stack ls`. */
 export async function listStacks({ client, terminal, world }: ListContext, flags: ListFlags = {}): Promise<number> {
-  const { copies, places } = await findStacks(client, flags);
+  const all = await placesOfWorkloads(client, flags);
+  // Those of a copy are read too, which saves a round trip. Their errors do not count.
+  const live = new Map([...all].map(([key, place]) => [key, liveServices({ client, ...place })]));
+  void Promise.allSettled(live.values());
+  const { copies, places } = await withoutCopies(client, all);
   const stacks = [...places]
     .sort(([one], [other]) => (one < other ? -1 : 1))
-    .map(async ([, { namespace, stack }]) => {
-      const states = [...(await liveServices({ client, namespace, stack })).values()].map(replicaState);
+    .map(async ([key, { namespace, stack }]) => {
+      const states = [...((await live.get(key))?.values() ?? [])].map(replicaState);
       const readyServices = states.filter(({ phase }) => phase === 'ready').length;
       return { name: stack, namespace, services: states.length, readyServices };
     });
@@ -97,13 +110,19 @@ export async function listStacks({ client, terminal, world }: ListContext, flags
 /** `berth stack ps`: lists the services of a stack with their replicas and ports. Exit code 1 if one is not ready. */
 export async function showStack(context: StackContext, { output }: OutputFlags = {}): Promise<number> {
   const { stack, terminal, world } = context;
+  const reads = Promise.all([
+    deployedServices(context),
+    releaseObjects(context),
+    objectsOf<StackObject & Service>(context, resources.services, selectorOf(stack)),
+    visibleRestores(context),
+  ]);
   // The data of a copy is disposable, so it needs neither standby copies nor backups.
-  const asked = context.isCopy ? undefined : optionalSurvival(context);
+  // These two come last, because a slow response delays those behind it.
   const unprotected = output === 'json' || context.isCopy ? [] : missingBackupLines(context);
-  const [services, releases = []] = await Promise.all([deployedServices(context), releaseObjects(context)]);
-  const published = await objectsOf<StackObject & Service>(context, resources.services, selectorOf(stack));
+  const asked = context.isCopy ? undefined : optionalSurvival(context);
+  const [services, releases = [], published, restores] = await reads;
   const items = [...services].map(([name, live]) => serviceItem(name, live, published, world.clock.wallMs()));
-  if (output === 'json') printJson(terminal, { items, survival: await asked });
+  if (output === 'json') printJson(terminal, { items, survival: await asked?.() });
   else for (const line of serviceTables(items, world.clock.wallMs())) terminal.line(line);
   const release = currentRelease(releases);
   const isActive = release !== undefined && !isReleaseFinished(release);
@@ -111,7 +130,7 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
     terminal.error(`${activityOf(release)}; "${stackCommandLine('watch', context)}" follows it`);
   for (const problem of [releaseProblem(release), trafficProblem(releases)])
     if (problem !== undefined) terminal.error(`Warning: ${problem.message}. ${problem.action}`);
-  const notes = await restoreNotes(context, [...services.values()], { isActive });
+  const notes = restoreNotes(context, restores, [...services.values()], { isActive });
   if (notes.length > 0)
     await showingPresentVolumes(context, context.namespace, async (shown) => {
       for (const note of notes) shown.error(`Warning: ${note}`);
@@ -126,7 +145,7 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
     if (overdue) terminal.error(`Warning: ${name} is overdue: ${overdue.message}. ${overdue.action}`);
   }
   for (const line of await unprotected) terminal.error(line);
-  const survival = output === 'json' ? undefined : await asked;
+  const survival = output === 'json' ? undefined : await asked?.();
   for (const line of survival ? ['', ...survivalLines(survival), ...protectionHint(survival)] : [])
     terminal.error(line);
   return isWorking(items, release) ? 0 : 1;

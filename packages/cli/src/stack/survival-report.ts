@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type LossOutcome,
   mayBeProtected,
@@ -17,20 +18,17 @@ interface StackPlace {
   readonly stack: string;
 }
 
-/** After this time, `berth stack ps` does without the statement. */
+/** This long after it has all else, `berth stack ps` does without the statement. */
 const optionalMs = 1_000;
 
-export async function readSurvival(
-  { client, namespace, stack }: StackPlace,
-  options: { readonly signal?: AbortSignal } = {},
-): Promise<StackSurvival | undefined> {
-  return (await client.json<StackSurvivalList>({ path: survivalPath(namespace), query: { stack }, ...options }))
-    .items[0];
+export async function readSurvival({ client, namespace, stack }: StackPlace): Promise<StackSurvival | undefined> {
+  return (await client.json<StackSurvivalList>({ path: survivalPath(namespace), query: { stack } })).items[0];
 }
 
-/** Undefined if the server does not answer in time, denies the request, or is of a release before 0.6.0. */
-export function optionalSurvival(place: StackPlace): Promise<StackSurvival | undefined> {
-  return readSurvival(place, { signal: AbortSignal.timeout(optionalMs) }).catch(() => undefined);
+/** Asks at once. The result is undefined if the server does not answer in time, denies the request, or is of a release before 0.6.0. */
+export function optionalSurvival(place: StackPlace): () => Promise<StackSurvival | undefined> {
+  const asked = readSurvival(place).catch(() => undefined);
+  return () => Promise.race([asked, sleep(optionalMs, undefined, { ref: false })]);
 }
 
 /** One line for each different outcome. */
