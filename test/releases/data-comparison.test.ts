@@ -1,12 +1,13 @@
 // The steps around the comparison of a rehearsal's data. `test/comparison` has the comparison itself.
 import { resources } from '@berth/api';
-import type { DataReport, DataStep } from '@berth/api/databases';
+import { type DataLoss, type DataReport, type DataStep, joinedReports } from '@berth/api/databases';
 import { describe, expect, test } from 'vitest';
 import { claimsIn } from '../../packages/stack/src/releases/pod-claims.ts';
+import { podTimes } from '../support/commands/virtual-cluster.ts';
 import { type CopiedShop, deletedOrders, openShop, reportData, shop } from './copied-shop.ts';
 
 const changed = { servers: [{ service: 'db', isNeeded: true }] };
-const isCompared = (step: DataStep): boolean => step === 'before' || step === 'control';
+const isCompared = (step: DataStep): boolean => ['before', 'scripts', 'control'].includes(step);
 
 /** The pods that have not ended, each with its image and its claims. */
 function runningIn({ list }: CopiedShop, namespace: string): string {
@@ -15,6 +16,11 @@ function runningIn({ list }: CopiedShop, namespace: string): string {
     .map((pod) => [pod.spec.containers[0]?.image, ...claimsIn(pod.spec)].join(' on '))
     .toSorted()
     .join(', ');
+}
+
+function isIsolating({ copies, list }: CopiedShop): boolean {
+  const pods = copies().flatMap(({ metadata }) => list(resources.pods, metadata.name));
+  return pods.some((pod) => claimsIn(pod.spec).includes('scripts.data'));
 }
 
 async function stepsOf(found: (step: DataStep) => Partial<DataReport>) {
@@ -35,7 +41,7 @@ test('nothing runs on the baseline unless a table has changed, and the serving r
   expect(await stepsOf(() => changed)).toMatchObject({ code: 0, before: 'db:1 on before.data' });
   expect(await stepsOf((step) => ({ ...changed, ...(isCompared(step) && deletedOrders(5)) }))).toEqual({
     ...{ code: 1, mark: serving, after: planned },
-    ...{ before: 'db:1 on before.data', control: 'app:1, db:1 on before.data' },
+    ...{ before: 'db:1 on before.data', scripts: 'db:1 on scripts.data', control: 'app:1, db:1 on before.data' },
   });
 });
 
@@ -101,13 +107,77 @@ describe('while the serving release runs on the baseline', () => {
   });
 });
 
-test('a kept copy has the new release on the migrated data, and has migrated once', async () => {
+describe('the one-off services run once more without the application', () => {
+  const [loss] = deletedOrders(5).losses as [DataLoss];
+
+  /** `left` gives the losses of the scripts and the others after a round on the baseline. */
+  async function rehearse(
+    left: (excusesScripts: boolean) => readonly [number, number],
+    more = {},
+    arrange?: (opened: CopiedShop) => unknown,
+  ) {
+    const opened = await openShop();
+    expect((await opened.run(shop(1, more), { yes: true })).code).toBe(0);
+    const { copyObservers } = opened.cluster;
+    const [{ readData }, steps] = [copyObservers, new Set<string>()];
+    copyObservers.readData = async (request) => {
+      const { excusesScripts = false, namespace, step } = request;
+      if (step === 'scripts' || step === 'control') steps.add(`${step}: ${runningIn(opened, namespace)}`);
+      const isKnown = [...steps].some((each) => each.startsWith('scripts'));
+      const [scripted, others] = step === 'control' ? left(excusesScripts) : isKnown ? [2, 3] : [0, 5];
+      const losses = isCompared(step) ? [{ ...loss, scripted, count: scripted + others }] : [];
+      return joinedReports([await readData(request), { ...changed, losses }]);
+    };
+    arrange?.(opened);
+    return { ...(await opened.run(shop(2, more), { rehearse: 'only' })), steps: [...steps] };
+  }
+
+  test('what they lose fails the release, whatever the application does', async () => {
+    expect(await rehearse((isQuiet) => [2, isQuiet ? 3 : 0])).toEqual({
+      ...{ code: 1, output: expect.stringContaining('5 rows before, 2 deleted') },
+      steps: ['scripts: db:1 on scripts.data', 'control: db:1 on before.data', 'control: app:1, db:1 on before.data'],
+    });
+  });
+
+  test('what the database does by itself is excused', async () => {
+    expect(await rehearse(() => [0, 0])).toMatchObject({ code: 0 });
+  });
+
+  test('they keep the unchanged servers of other images, but no worker', async () => {
+    const always = { restart: 'always' };
+    const more = {
+      store: { ...always, image: 'store:1', ports: ['127.0.0.1:9000:9000'] },
+      worker: { ...always, image: 'worker:1' },
+      admin: { ...always, image: 'app:2', ports: ['127.0.0.1:9001:9001'] },
+    };
+    expect((await rehearse(() => [0, 0], more)).steps[0]).toBe('scripts: db:1 on scripts.data, store:1');
+  });
+
+  test.each([
+    [0, 6, 'migrate does not run without it to show its own changes'],
+    [1, 1, '1 deleted'],
+  ])('if they fail, and %i losses remain, the exit code is %i', async (others, code, text) => {
+    const crash = (opened: CopiedShop) => {
+      const { cluster, copies, list } = opened;
+      cluster.timesOf = () => ({ ...podTimes, runMs: 3_000 });
+      cluster.world.timers.every(500, () => {
+        const pods = copies().flatMap(({ metadata }) => list(resources.pods, metadata.name));
+        for (const pod of isIsolating(opened) ? pods : [])
+          if (pod.status?.containerStatuses?.some(({ name, state }) => name === 'migrate' && state?.running))
+            cluster.crash(pod);
+      });
+    };
+    expect(await rehearse(() => [0, others], {}, crash)).toMatchObject({ code, output: expect.stringContaining(text) });
+  });
+});
+
+test('a kept copy has the new release on the migrated data, and does not migrate it again', async () => {
   const opened = await openShop();
   const { cluster, copies, list, run } = opened;
   const migrations = new Set<string>();
   cluster.core.cache.onChange(() => {
     for (const { metadata, spec } of copies().flatMap((each) => list(resources.pods, each.metadata.name)))
-      if (spec.containers[0]?.name === 'migrate') migrations.add(metadata.uid);
+      if (spec.containers[0]?.name === 'migrate' && !isIsolating(opened)) migrations.add(metadata.uid);
   });
   reportData(cluster, (step) => ({ ...changed, ...(isCompared(step) && deletedOrders(5)) }));
   expect((await run(shop(2), { rehearse: 'only', keep: true })).code).toBe(1);

@@ -21,7 +21,7 @@ export interface Case extends Change {
 }
 
 /** The script stops at once on SIGTERM. `$` is doubled, so that Compose leaves it alone. */
-const script = (text: string): readonly string[] => [
+export const script = (text: string): readonly string[] => [
   'sh',
   '-ec',
   `trap 'exit 0' TERM\n${text}`.replaceAll('$', '$$$$'),

@@ -9,12 +9,16 @@ export const copyDataPath = '/copy-data';
  * - `mark` notes the state of the tables before a release, and begins to watch their locks.
  * - `after` reads what has changed since, and compares the files with the baseline.
  * - `before` reads the same tables from servers that run on the baseline.
+ * - `scripts` finds the losses that the one-off services have caused alone, on a further clone.
  * - `control` excuses the losses that the serving release has caused on the baseline too. It can be repeated.
  */
-export type DataStep = 'survey' | 'reach' | 'inventory' | 'mark' | 'after' | 'before' | 'control';
+export type DataStep = 'survey' | 'reach' | 'inventory' | 'mark' | 'after' | 'before' | 'scripts' | 'control';
 
 /** The claim of a rehearsal that keeps the data of another one as it was captured. */
 export const baselineClaimName = (claim: string): string => `before.${claim}`;
+
+/** The clone of a baseline on which the one-off services run without the application. */
+export const scriptsClaimName = (claim: string): string => `scripts.${claim}`;
 
 export interface DataRequest {
   readonly step: DataStep;
@@ -24,12 +28,19 @@ export interface DataRequest {
   readonly limitSeconds?: number;
   /** The files that `after` does not compare, because the deploy itself has replaced them. */
   readonly delivered?: readonly { readonly claim: string; readonly path: string }[];
+  /** Only the services that the one-off services had beside them have run, so `control` may excuse their losses too. */
+  readonly excusesScripts?: boolean;
 }
 
 export interface DataTask extends DataRequest {
   readonly namespace: string;
   /** Those on the node, with the names of their directories. */
-  readonly volumes: readonly { readonly claim: string; readonly directory: string; readonly baseline?: string }[];
+  readonly volumes: readonly {
+    readonly claim: string;
+    readonly directory: string;
+    readonly baseline?: string | undefined;
+    readonly scripts?: string | undefined;
+  }[];
 }
 
 /** A part of a volume. Each further field narrows it. */
@@ -75,10 +86,15 @@ export interface TableContent extends DataPlace {
 }
 
 export interface DataLoss extends DataPlace {
-  /** `removed`: the table or column is gone. `changed`: rows without a primary key were deleted or overwritten. */
-  readonly change: 'deleted' | 'removed' | 'overwritten' | 'changed';
+  /**
+   * `removed`: the table or column is gone. `changed`: rows without a primary key were deleted or overwritten. `reset`:
+   * the sequence of a column will give values that rows already have.
+   */
+  readonly change: 'deleted' | 'removed' | 'overwritten' | 'changed' | 'reset';
   /** The rows, values or files that are lost. It is 0 if all of them are excused. */
   readonly count: number;
+  /** The part of `count` that the one-off services cause alone. The application does not excuse it. */
+  readonly scripted?: number;
   /** The serving release has deleted or overwritten this many too. They are not in `count`. */
   readonly excused: number;
   /** The rows of the table, or the files of the volume, before the release. */

@@ -13,6 +13,7 @@ export {
   type DataTask,
   joinedReports,
   type ServerState,
+  scriptsClaimName,
   type TableLock,
   type VolumeContent,
 } from '../databases/data-reports.ts';

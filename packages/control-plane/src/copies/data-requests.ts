@@ -10,6 +10,7 @@ import {
   type DataRequest,
   type DataTask,
   joinedReports,
+  scriptsClaimName,
 } from '@berth/api/databases';
 import type { ObjectCache, Requester } from '@berth/registry';
 import { messageOf, type World } from '@berth/world';
@@ -66,15 +67,15 @@ function volumesByNode(cache: ObjectCache, namespace: string): ReadonlyMap<strin
         return location === undefined ? [] : [[metadata.name, location] as const];
       }),
   );
-  const baselines = new Set(locations.keys().map(baselineClaimName));
+  const clones = new Set(locations.keys().flatMap((claim) => [baselineClaimName(claim), scriptsClaimName(claim)]));
   const pods = cache.of(resources.pods).list(namespace);
   const all = new Map<string, DataTask['volumes']>(
     pods.flatMap(({ spec }) => (spec.nodeName ? [[spec.nodeName, []]] : [])),
   );
   for (const [claim, { directory, nodeName }] of locations) {
-    const baseline = locations.get(baselineClaimName(claim))?.directory;
-    const volume = { claim, directory, ...(baseline !== undefined && { baseline }) };
-    if (!baselines.has(claim)) all.set(nodeName, [...(all.get(nodeName) ?? []), volume]);
+    const [baseline, scripts] = [baselineClaimName, scriptsClaimName].map((of) => locations.get(of(claim))?.directory);
+    const volume = { claim, directory, baseline, scripts };
+    if (!clones.has(claim)) all.set(nodeName, [...(all.get(nodeName) ?? []), volume]);
   }
   return all;
 }

@@ -1,5 +1,11 @@
 // The comparison of one rehearsal on this node, from the mark before the release to the last excuse.
-import { baselineClaimName, type DataReport, type DataTask, joinedReports } from '@berth/api/databases';
+import {
+  baselineClaimName,
+  type DataReport,
+  type DataTask,
+  joinedReports,
+  scriptsClaimName,
+} from '@berth/api/databases';
 import { type CopyPlaces, type FoundServer, limitsOf, pathsOf, placeOf, readerOf, shellOf } from './copy-places.ts';
 import { DatabaseComparison } from './database-comparison.ts';
 import { type LockSamples, LockWatch, serverLocks, sqliteLockSamples } from './lock-watch.ts';
@@ -35,6 +41,7 @@ export class CopyComparison implements AsyncDisposable {
   readonly #volumes: ReadonlyMap<string, VolumeComparison>;
   readonly #watches: LockWatch[] = [];
   readonly #findings: Partial<DataReport>[] = [];
+  #markedMs = 0;
 
   constructor(places: CopyPlaces, task: DataTask) {
     this.#places = places;
@@ -54,6 +61,7 @@ export class CopyComparison implements AsyncDisposable {
   /** `lasting` ends the watches of locks, which outlive this step. */
   async mark(work: WorkPlace, lasting: AbortSignal): Promise<DataReport> {
     const { rootOf, world } = this.#places;
+    this.#markedMs = world.clock.wallMs();
     const limits = limitsOf(this.#places, this.#task, work.signal);
     for (const server of await this.#found()) {
       if (!this.#volumes.has(server.storage?.claim ?? '')) continue;
@@ -74,7 +82,7 @@ export class CopyComparison implements AsyncDisposable {
     return this.#report();
   }
 
-  async after(work: WorkPlace, delivered: DataTask['delivered'] = []): Promise<DataReport> {
+  async after(work: WorkPlace, { delivered = [] }: Pick<DataTask, 'delivered'> = {}): Promise<DataReport> {
     const limits = limitsOf(this.#places, this.#task, work.signal);
     await this.#endWatches();
     const found = await this.#found();
@@ -86,7 +94,11 @@ export class CopyComparison implements AsyncDisposable {
     for (const [claim, volume] of this.#volumes) {
       const servers = this.#servers.map(({ server }) => server).filter(({ storage }) => storage?.claim === claim);
       const files = delivered.filter((each) => each.claim === claim).map(({ path }) => path);
-      await volume.compare(work, [...servers.flatMap(pathsOf), ...files], limits);
+      await volume.compare(
+        work,
+        { skipped: [...servers.flatMap(pathsOf), ...files], markedMs: this.#markedMs },
+        limits,
+      );
     }
     return this.#report();
   }
@@ -99,12 +111,29 @@ export class CopyComparison implements AsyncDisposable {
     return this.#report();
   }
 
-  async control(work: WorkPlace): Promise<DataReport> {
+  async scripts(work: WorkPlace, { volumes }: Pick<DataTask, 'volumes'>): Promise<DataReport> {
+    const limits = limitsOf(this.#places, this.#task, work.signal);
+    const found = await this.#found();
+    for (const { comparison, server } of this.#servers.filter((each) => each.comparison.losingDatabases.length > 0)) {
+      const { claim = '', path = '' } = server.storage ?? {};
+      const own = successorOf({ ...server, storage: { claim: scriptsClaimName(claim), path } }, found);
+      if (own === undefined) comparison.miss('its server does not run for the one-off services');
+      else await comparison.readScripts(work, sourceOf(own, limits));
+    }
+    for (const { claim, scripts } of volumes)
+      if (scripts !== undefined) await this.#volumes.get(claim)?.attribute(work, this.#places.rootOf(scripts), limits);
+    return this.#report();
+  }
+
+  async control(
+    work: WorkPlace,
+    { excusesScripts = false }: Pick<DataTask, 'excusesScripts'> = {},
+  ): Promise<DataReport> {
     const limits = limitsOf(this.#places, this.#task, work.signal);
     for (const { comparison, own } of await this.#onBaseline())
       if (own !== undefined && comparison.losingDatabases.length > 0)
-        await comparison.readControl(work, sourceOf(own, limits));
-    for (const volume of this.#volumes.values()) await volume.excuse(work, limits);
+        await comparison.readControl(work, sourceOf(own, limits), excusesScripts);
+    for (const volume of this.#volumes.values()) await volume.excuse(work, limits, excusesScripts);
     return this.#report();
   }
 

@@ -79,14 +79,17 @@ export class DataTasks implements AsyncDisposable {
     return await running;
   }
 
-  async #perform(session: Session, step: 'mark' | 'after' | 'before' | 'control', task: DataTask): Promise<DataReport> {
+  async #perform(
+    session: Session,
+    step: Exclude<DataStep, keyof typeof singleSteps>,
+    task: DataTask,
+  ): Promise<DataReport> {
     const { comparison, directory } = session;
     const progress = (text: string): void => void Object.assign(session, { progress: text });
     try {
       return await this.#options.withSpace(session.signal, async (signal) => {
         const work: WorkPlace = { directory, signal, progress };
-        if (step === 'after') return await comparison.after(work, task.delivered);
-        if (step !== 'mark') return await comparison[step](work);
+        if (step !== 'mark') return await comparison[step](work, task);
         const report = await comparison.mark(work, session.signal);
         await this.#options.world.timers.sleep(timestampMarginMs);
         return report;

@@ -1,12 +1,13 @@
 // Compares the databases of one server, or the SQLite files of one volume. It reads only the tables that have changed.
 import { randomUUID } from 'node:crypto';
-import type { DataGap, DataPlace, DataRename, DataReport } from '@berth/api/databases';
+import type { DataGap, DataLoss, DataPlace, DataRename, DataReport } from '@berth/api/databases';
 import {
   type Database,
   type DatabaseSource,
   databasePairs,
   isUntouched,
   readingPlan,
+  resetColumns,
   sameColumn,
   type Table,
 } from './rows/catalog.ts';
@@ -17,6 +18,7 @@ import { onRows, type WorkPlace } from './work-place.ts';
 /** An earlier database with changed tables, and a later one that must have their data. */
 interface Pair {
   readonly place: DataPlace & { readonly database: string };
+  readonly laterName: string;
   /** The later one, if the earlier one still exists beside it. */
   readonly successor: string | undefined;
   readonly store: string;
@@ -29,13 +31,14 @@ interface Pair {
 
 const namesOf = (tables: readonly Table[]): readonly string[] => tables.map(({ name }) => name);
 
-/** Call `readAfter`, `readBefore` and any number of `readControl`, in this order. */
+/** Call `readAfter`, `readBefore`, optionally `readScripts`, and any number of `readControl`, in this order. */
 export class DatabaseComparison {
   readonly #place: DataPlace;
   readonly #marked: readonly Database[];
   readonly #pairs: Pair[] = [];
   readonly #renames: DataRename[] = [];
   readonly #gaps: DataGap[] = [];
+  readonly #resets: DataLoss[] = [];
 
   /** `marked` is the catalog from before the release. */
   constructor(place: DataPlace, marked: readonly Database[]) {
@@ -55,8 +58,10 @@ export class DatabaseComparison {
   report(): Partial<DataReport> {
     return {
       databases: this.#marked.map(({ name, tables }) => ({ ...this.#place, database: name, tables: tables.length })),
-      losses: this.#pairs.flatMap(({ losses, place, successor }) =>
-        losses.map((loss) => ({ ...place, ...loss, ...(successor !== undefined && { successor }) })),
+      losses: this.#resets.concat(
+        this.#pairs.flatMap(({ losses, place, successor }) =>
+          losses.map((loss) => ({ ...place, ...loss, ...(successor !== undefined && { successor }) })),
+        ),
       ),
       renames: this.#renames,
       gaps: this.#gaps,
@@ -75,6 +80,8 @@ export class DatabaseComparison {
       const place = { ...this.#place, database: before.name };
       const isTwin = after.name !== before.name && later?.some(({ name }) => name === before.name);
       if (after.name !== before.name && !isTwin) this.#renames.push({ ...place, to: after.name });
+      const reset = { ...place, database: after.name, change: 'reset', count: 1, excused: 0, total: 1 } as const;
+      this.#resets.push(...resetColumns(before, after).map((each) => ({ ...reset, ...each })));
       const { changed, kept, wanted } = readingPlan(before, after);
       this.#renames.push(...kept.flatMap(([one, other]) => renamesOf(place, one, other)));
       const store = randomUUID();
@@ -90,7 +97,8 @@ export class DatabaseComparison {
       const names = namesOf(changed).filter((name) => !gaps.some(({ table }) => table === name));
       const added = namesOf(wanted).filter((name) => !names.includes(name));
       const successor = isTwin ? after.name : undefined;
-      if (names.length > 0) this.#pairs.push({ place, successor, store, changed: names, added, seen: [], losses: [] });
+      const pair = { place, laterName: after.name, successor, store, changed: names, added };
+      if (names.length > 0) this.#pairs.push({ ...pair, seen: [], losses: [] });
     }
   }
 
@@ -112,8 +120,34 @@ export class DatabaseComparison {
     }
   }
 
+  /** `source` has the captured data after the one-off services have run on it alone. */
+  async readScripts(work: WorkPlace, source: DatabaseSource): Promise<void> {
+    const later = await this.#catalog(source);
+    if (later === undefined) return;
+    for (const pair of this.#pairs) {
+      const { added, laterName, place, store, successor } = pair;
+      const named = (name: string) => later.find((each) => each.name === name);
+      // A service may be the one that creates the later database.
+      if (successor !== undefined && named(successor) === undefined) continue;
+      const { name: database = '', problem, tables: all = [] } = named(laterName) ?? named(place.database) ?? {};
+      const open = openTables(pair);
+      if (problem !== undefined || open.length === 0) continue;
+      const tables = all.filter(({ name }) => open.includes(name) || added.includes(name));
+      const { gaps } = await readTables(work, {
+        source,
+        place: { ...place, database },
+        tables,
+        store,
+        side: 'control',
+      });
+      this.#gaps.push(...gaps);
+      const names = open.filter((name) => !gaps.some(({ table }) => table === name));
+      pair.losses = await onRows(work, store, 'attribute', { names });
+    }
+  }
+
   /** `source` has the captured data after the serving release has run on it. What cannot be read excuses nothing. */
-  async readControl(work: WorkPlace, source: DatabaseSource): Promise<void> {
+  async readControl(work: WorkPlace, source: DatabaseSource, excusesScripts: boolean): Promise<void> {
     const { databases } = await readCatalog(source, this.#place);
     for (const pair of this.#pairs) {
       const { place, seen, store } = pair;
@@ -126,7 +160,7 @@ export class DatabaseComparison {
       const tables = all.filter(({ name }) => open.includes(name));
       const { gaps } = await readTables(work, { source, place, tables, store, side: 'control' });
       const names = open.filter((name) => !gaps.some(({ table }) => table === name));
-      pair.losses = await onRows(work, store, 'excuse', { names });
+      pair.losses = await onRows(work, store, 'excuse', { names, excusesScripts });
       pair.seen = seen.map((one) => tables.find(({ name }) => name === one.name && names.includes(name)) ?? one);
     }
   }

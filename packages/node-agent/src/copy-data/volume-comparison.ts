@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { DataReport } from '@berth/api/databases';
 import { DatabaseComparison } from './database-comparison.ts';
-import type { FileChanges } from './files/file-commands.ts';
+import type { ComparedFiles, FileChanges } from './files/file-commands.ts';
 import type { ClientLimits } from './readers/client-run.ts';
 import { openSqliteFiles, type VolumeRoot } from './readers/sqlite-source.ts';
 import type { DatabaseSource } from './rows/catalog.ts';
@@ -33,11 +33,11 @@ export class VolumeComparison {
     return [own, { gaps: this.#markGaps }, this.#sqlite?.report() ?? {}];
   }
 
-  /** Nothing may have run on the baseline. `skipped` has the paths that are not compared as files. */
-  async compare(work: WorkPlace, skipped: readonly string[], limits: ClientLimits): Promise<void> {
+  /** Nothing may have run on the baseline. */
+  async compare(work: WorkPlace, files: ComparedFiles, limits: ClientLimits): Promise<void> {
     const { baseline, claim, root } = this.#volume;
     work.progress(`comparing the files of ${claim}`);
-    this.#changes = await onFiles(work, this.#store, 'compare', { before: baseline.path, after: root.path, skipped });
+    this.#changes = await onFiles(work, this.#store, 'compare', { before: baseline.path, after: root.path, ...files });
     const { after, before, changed } = this.#changes.sqlite;
     if (changed.length === 0) return;
     // A new file may have taken the place of one that has not changed.
@@ -54,15 +54,26 @@ export class VolumeComparison {
     await this.#sqlite.readBefore(work, { ...earlier, catalog: async () => readable });
   }
 
-  /** Excuses what the serving release has done to the baseline too. */
-  async excuse(work: WorkPlace, limits: ClientLimits): Promise<void> {
-    const { baseline } = this.#volume;
+  /** Notes the losses that the one-off services have caused at `scripts`. The baseline must still be untouched. */
+  async attribute(work: WorkPlace, scripts: VolumeRoot, limits: ClientLimits): Promise<void> {
+    const trees = { before: this.#volume.baseline.path, after: scripts.path };
     if (this.#changes?.losses.some(({ count }) => count > 0))
-      this.#changes = { ...this.#changes, losses: await onFiles(work, this.#store, 'excuse', { root: baseline.path }) };
+      this.#changes = { ...this.#changes, losses: await onFiles(work, this.#store, 'attribute', trees) };
+    if (this.#changes === undefined || !this.#sqlite?.losingDatabases.length) return;
+    await using later = await openSqliteFiles(work, scripts, this.#changes.sqlite.changed, limits);
+    await this.#sqlite.readScripts(work, later);
+  }
+
+  /** Excuses what the serving release has done to the baseline too. */
+  async excuse(work: WorkPlace, limits: ClientLimits, excusesScripts: boolean): Promise<void> {
+    const { baseline } = this.#volume;
+    const input = { root: baseline.path, excusesScripts };
+    if (this.#changes?.losses.some(({ count }) => count > 0))
+      this.#changes = { ...this.#changes, losses: await onFiles(work, this.#store, 'excuse', input) };
     const paths = this.#sqlite?.losingDatabases ?? [];
     if (paths.length === 0) return;
     await using control = await openSqliteFiles(work, baseline, paths, limits);
-    await this.#sqlite?.readControl(work, control);
+    await this.#sqlite?.readControl(work, control, excusesScripts);
   }
 }
 

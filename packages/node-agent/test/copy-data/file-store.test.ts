@@ -19,6 +19,13 @@ import { VolumeTree } from '../../src/copy-data/files/volume-tree.ts';
 type Files = Readonly<Record<string, string>>;
 type Change = (at: (path: string) => string) => unknown;
 
+interface Steps {
+  readonly control?: Change;
+  readonly scripts?: Change;
+  readonly excusesScripts?: boolean;
+  readonly skipped?: readonly string[];
+}
+
 const database = 'SQLite format 3\0'.padEnd(512);
 
 function write(root: string, files: Files): void {
@@ -29,11 +36,11 @@ function write(root: string, files: Files): void {
   }
 }
 
-/** The baseline is written after the copy, and in a later tick of the kernel's clock, as a clone is. */
+/** The release begins in a later tick of the kernel's clock than the one in which the files were written. */
 function compare(
   files: Files,
   release: Change,
-  { control, skipped = [] }: { control?: Change; skipped?: string[] } = {},
+  { control, excusesScripts = false, scripts, skipped = [] }: Steps = {},
 ) {
   const directory = mkdtempDisposableSync(join(tmpdir(), 'berth-files-'));
   onTestFinished(directory.remove);
@@ -43,9 +50,10 @@ function compare(
     string,
   ];
   const now = (): number => writeFileSync(clock, 'tick') ?? statSync(clock).ctimeMs;
-  write(copy, files);
+  const alone = join(directory.path, 'scripts');
+  for (const root of [baseline, copy, alone]) write(root, files);
   for (const begin = now(); now() === begin;);
-  write(baseline, files);
+  const markedMs = now();
   release((path) => join(copy, path));
   using before = new VolumeTree(baseline);
   using after = new VolumeTree(copy);
@@ -56,9 +64,12 @@ function compare(
     return digest(path, bytes);
   };
   using store = new FileStore(':memory:');
-  const changes = store.compare({ before, after }, skipped);
+  const changes = store.compare({ before, after }, { markedMs, skipped });
+  scripts?.((path) => join(alone, path));
+  using scripted = new VolumeTree(alone);
+  if (scripts) store.attribute({ before, after: scripted });
   control?.((path) => join(baseline, path));
-  if (control) store.excuse(before);
+  if (control) store.excuse(before, excusesScripts);
   const losses = store
     .losses()
     .map(({ change, count, examples, excused, table }) => `${table ?? '.'} ${change} ${count}+${excused} ${examples}`);
@@ -135,6 +146,28 @@ test('the serving release excuses a deletion by deleting, and a replacement also
     chmodSync(at('g'), 0o600);
   };
   expect(compare(files, release, { control }).losses).toEqual(['. deleted 1+1 b', '. overwritten 3+3 f,g,h']);
+});
+
+test('a file of which only the release has left little is not excused', () => {
+  const files = { store: 'x'.repeat(40), status: 'x'.repeat(40), quarter: 'x'.repeat(40), small: 'x' };
+  const release: Change = (at) => write(at('.'), { store: '{}', status: '{}', quarter: 'y'.repeat(10), small: 'y' });
+  const control: Change = (at) => {
+    for (const name of ['store', 'quarter', 'small']) writeFileSync(at(name), 'z'.repeat(50));
+    writeFileSync(at('status'), '[]');
+  };
+  expect(compare(files, release, { control }).losses).toEqual(['. overwritten 1+3 store']);
+});
+
+test('the application does not excuse what the one-off services lose alone', () => {
+  const files = { a: 'one', b: 'two', c: 'six', d: 'ten' };
+  const release: Change = (at) => [rmSync(at('a')), ...['b', 'c', 'd'].map((name) => writeFileSync(at(name), 'new'))];
+  const scripts: Change = (at) => [rmSync(at('a')), writeFileSync(at('b'), 'bad'), appendFileSync(at('c'), ' more')];
+  const steps = { scripts, control: release };
+  expect(compare(files, release, steps).losses).toEqual(['. deleted 1+0 a', '. overwritten 1+2 b']);
+  expect(compare(files, release, { ...steps, excusesScripts: true }).losses).toEqual([
+    '. deleted 0+1 ',
+    '. overwritten 0+3 ',
+  ]);
 });
 
 test('a file of whole pages is no database, and the journal of a deleted one is no loss of its own', () => {

@@ -42,7 +42,7 @@ async function compare(before: Tables, after: Tables, ...controls: readonly Tabl
   const renames = store.compare(added, [['shop_unread', 'shop_moved']]);
   for (const control of controls) {
     await load(store, 'control', control);
-    store.excuse(Object.keys(before));
+    store.excuse(Object.keys(before), false);
   }
   const title = ({ column, table }: { column?: string; table?: string }) => (column ? `${table}.${column}` : table);
   return [
@@ -115,7 +115,7 @@ describe('with a primary key', () => {
     await load(store, 'before', { r: t, s: t, t });
     store.compare([], []);
     await load(store, 'control', { s: ['*id a b'], t });
-    store.excuse(['s', 't']);
+    store.excuse(['s', 't'], false);
     expect(store.losses().map(({ count, table }) => `${table} ${count}`)).toEqual(['r 3', 's 0', 't 3']);
   });
 
@@ -163,6 +163,67 @@ describe('with a primary key', () => {
       't.a overwritten 0+1 of 3',
       't.b overwritten 0+1 of 3',
     ]);
+  });
+});
+
+describe('a value that the serving release overwrites too', () => {
+  const rows = (...values: readonly string[]): Tables => ({
+    t: ['*id a', ...values.map((each, at) => `${at} ${each}`)],
+  });
+
+  test.each([
+    ['100', '103', '101', true],
+    ['100', '3', '101', false],
+    ['-1.5', '-2e+3', '-1.6', true],
+    ['2020-01-02', '2019-12-31', '2020-01-03', false],
+    ['2020-01-02', '2020-02-01', '2020-01-03', true],
+    ['running', 'done', 'failed', true],
+    ['running', '-', 'failed', false],
+    ['running', '', '-', true],
+    ['{"cart":[1,2]}', '{}', '{"cart":[1]}', false],
+    ['7', 'x', '8', false],
+  ])('%s becomes %s, and %s on the baseline; excused: %s', async (before, after, control, isExcused) => {
+    expect(await compare(rows(before), rows(after), rows(control))).toEqual([
+      `t.a overwritten ${isExcused ? '0+1' : 1} of 1`,
+    ]);
+  });
+
+  test('does not excuse a dropped column', async () => {
+    expect(await compare(rows('1'), { t: ['*id', '0'] }, rows('2'))).toEqual(['t.a removed 1 of 1']);
+  });
+
+  test('in another row explains one value that has changed in the same way, over several rounds', async () => {
+    const [before, after] = [rows('1', '1', '1', '1', '1', '1'), rows('2', '5', '0', '1', '1', '1')];
+    const [one, three] = [rows('1', '1', '1', '2', '1', '1'), rows('1', '1', '1', '2', '2', '2')];
+    expect(await compare(before, after, one, one)).toEqual(['t.a overwritten 2+1 of 6']);
+    expect(await compare(before, after, one, three)).toEqual(['t.a overwritten 1+2 of 6']);
+    expect(await compare(before, after, one, rows('2', '1', '1', '2', '1', '1'))).toEqual(['t.a overwritten 1+2 of 6']);
+  });
+
+  test('in another row explains a text only if both of its values are the same', async () => {
+    const [before, after] = [
+      rows('new', 'new', 'void', 'new', 'new', 'new'),
+      rows('done', 'lost', 'done', 'new', 'new', 'new'),
+    ];
+    expect(await compare(before, after, rows('new', 'new', 'void', 'done', 'done', 'done'))).toEqual([
+      't.a overwritten 2+1 of 6',
+    ]);
+  });
+
+  test.each([
+    [false, [1, 1, 1]],
+    [true, [0, 0, 2]],
+  ])('is lost if the one-off services overwrite it alone; excusesScripts: %s', async (excusesScripts, counts) => {
+    using store = new RowStore(':memory:');
+    const renamed = (...values: readonly string[]): Tables => ({ u: rows(...values)['t'] ?? [] });
+    await load(store, 'before', rows('1', '1', '1'));
+    await load(store, 'after', rows('101', '2', '1'));
+    store.compare([], [['t', 'u']]);
+    await load(store, 'control', renamed('100', '1', '1'));
+    store.attribute(['t']);
+    await load(store, 'control', rows('2', '2', '2'));
+    store.excuse(['t'], excusesScripts);
+    expect(store.losses().map(({ count, excused, scripted }) => [count, scripted, excused])).toEqual([counts]);
   });
 });
 

@@ -1,9 +1,11 @@
 // The baseline of a rehearsal: a clone of the copy's volumes from before anything has run on them.
 import { type PersistentVolumeClaim, resources } from '@berth/api';
-import { baselineClaimName } from '@berth/api/databases';
+import { isPinClaim } from '@berth/api/backup';
+import { baselineClaimName, scriptsClaimName } from '@berth/api/databases';
 import { pathOf } from '@berth/client/basics';
 import { templateOf, type Workload } from '@berth/compose';
 import { beginRemoval, objectsOf, resourceOf } from '../cluster/stack-objects.ts';
+import { claimsOf } from '../releases/stack-data.ts';
 import { type CopyData, claimLike } from './copy-data.ts';
 import { createClaims, untilFilled } from './copy-filling.ts';
 import { writeRelease } from './copy-rollout.ts';
@@ -14,33 +16,65 @@ import { volumeNames } from './report-words.ts';
 
 const pollMs = 100;
 
+const nameOf = ({ metadata }: PersistentVolumeClaim): string => metadata.name ?? '';
+
+/** Without `source`, the claim is empty. */
+function cloneOf(claim: PersistentVolumeClaim, name: string, source: string | undefined): PersistentVolumeClaim {
+  const clone = claimLike(
+    claim,
+    source === undefined ? {} : { source: { kind: 'PersistentVolumeClaim', name: source } },
+  );
+  return { ...clone, metadata: { ...clone.metadata, name } };
+}
+
 export async function createBaseline(run: CopyRun, data: CopyData): Promise<void> {
   const names = volumeNames(data);
-  const clones = data.claims.flatMap((claim): PersistentVolumeClaim | readonly [] => {
-    const { name = '' } = claim.metadata;
-    const clone = claimLike(claim, { source: { kind: 'PersistentVolumeClaim', name } });
-    return names.has(name) ? { ...clone, metadata: { ...clone.metadata, name: baselineClaimName(name) } } : [];
-  });
-  await createClaims(run, clones);
+  const claims = data.claims.filter((claim) => names.has(nameOf(claim)));
+  await createClaims(
+    run,
+    claims.map((claim) => cloneOf(claim, baselineClaimName(nameOf(claim)), nameOf(claim))),
+  );
   await untilFilled(run);
+}
+
+/** Gives the same copy, with services that mount these claims as they were before anything ran. */
+export async function onFurtherClones(session: CopySession, wanted: readonly string[]): Promise<CopySession> {
+  const { data, run } = session;
+  const names = volumeNames(data);
+  const claims = data.claims.filter((claim) => wanted.includes(nameOf(claim)) && !isPinClaim(claim));
+  const sourceOf = (name: string) => (names.has(name) ? baselineClaimName(name) : undefined);
+  await createClaims(
+    run,
+    claims.map((claim) => cloneOf(claim, scriptsClaimName(nameOf(claim)), sourceOf(nameOf(claim)))),
+  );
+  await untilFilled(run);
+  return withClaims(session, new Set(claims.map(nameOf)), scriptsClaimName);
 }
 
 /** The nodes then discard their comparisons. */
 export async function removeBaseline({ target }: CopyRun, data: CopyData): Promise<void> {
-  for (const name of volumeNames(data).keys()) {
-    const path = pathOf(resourceOf(resources.persistentVolumeClaims), target.namespace, baselineClaimName(name));
+  const clones = data.claims.map(nameOf).flatMap((name) => [baselineClaimName(name), scriptsClaimName(name)]);
+  for (const name of (await claimsOf(target)).map(nameOf).filter((each) => clones.includes(each))) {
+    const path = pathOf(resourceOf(resources.persistentVolumeClaims), target.namespace, name);
     await beginRemoval(target.client, path);
   }
 }
 
 /** The same copy, with services that mount the baseline. */
 export function onBaseline(session: CopySession): CopySession {
-  const names = volumeNames(session.data);
+  return withClaims(session, new Set(volumeNames(session.data).keys()), baselineClaimName);
+}
+
+function withClaims(
+  session: CopySession,
+  names: ReadonlySet<string>,
+  cloneName: (claim: string) => string,
+): CopySession {
   const moved = (service: CopyService): CopyService => {
     const template = templateOf(service.workload);
     const volumes = template.spec?.volumes?.map(({ persistentVolumeClaim: claim, ...volume }) => {
       if (claim === undefined) return volume;
-      const claimName = names.has(claim.claimName) ? baselineClaimName(claim.claimName) : claim.claimName;
+      const claimName = names.has(claim.claimName) ? cloneName(claim.claimName) : claim.claimName;
       return { ...volume, persistentVolumeClaim: { ...claim, claimName } };
     });
     const spec = { ...service.workload.spec, template: { ...template, spec: { ...template.spec, volumes } } };

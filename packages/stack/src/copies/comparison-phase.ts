@@ -1,5 +1,5 @@
 // The last phase of a rehearsal: it reads the earlier values of what has changed, and lets the serving release excuse a loss.
-import type { DataReport } from '@berth/api/databases';
+import type { DataLoss, DataReport } from '@berth/api/databases';
 import { stackCommandLine } from '../cluster/stack-scope.ts';
 import { storedReleases } from '../records/release-records.ts';
 import { hostRoutes } from '../releases/host-verdicts.ts';
@@ -9,6 +9,7 @@ import { onBaseline, removeBaseline, stopServices } from './baseline.ts';
 import type { CopiedRelease } from './copy-releases.ts';
 import { type CopySession, requestPages, type StepResult, start, startDatabases } from './copy-session.ts';
 import { type DataEvidence, judgeData, openLosses } from './data-verdicts.ts';
+import { isolationOf, runIsolated, withOnly } from './isolated-scripts.ts';
 import { pagesOf } from './page-checks.ts';
 import { counted, listed, volumeNames } from './report-words.ts';
 import { inconclusive, type Verdict } from './verdicts.ts';
@@ -18,7 +19,24 @@ export interface ComparisonInputs {
   readonly usual: Parameters<typeof pagesOf>[1];
   /** How long services have run on the data until it was read. */
   readonly ranMs: number;
+  /** The services that the release has run to their end. */
+  readonly scripts: readonly string[];
+  /** Stored once they have run alone, because a new leader could not repeat that on the baseline. */
+  readonly isolation?: { readonly doubt?: Verdict | undefined } | undefined;
+  saveIsolation(result: NonNullable<ComparisonInputs['isolation']>): Promise<void>;
 }
+
+/** `doubt` says why the evidence may be wrong. */
+interface Finding {
+  readonly evidence: DataEvidence;
+  readonly doubt?: Verdict | undefined;
+}
+
+const sum = (losses: readonly DataLoss[], of: (loss: DataLoss) => number): number =>
+  losses.reduce((all, each) => all + of(each), 0);
+const scriptedCount = (evidence: DataEvidence): number => sum(openLosses(evidence), ({ scripted = 0 }) => scripted);
+const excusableCount = (evidence: DataEvidence): number =>
+  sum(openLosses(evidence), ({ change, count, scripted = 0 }) => (change === 'reset' ? 0 : count - scripted));
 
 const roundMs = 2_000;
 /** A worker that has lowered the losses within this time is still at work. */
@@ -46,7 +64,7 @@ export async function compareData(session: CopySession, inputs: ComparisonInputs
   // The nodes repeat the result of a step that they have carried out.
   const after = await run.readData('after');
   const needed = after.servers.filter(({ isNeeded }) => isNeeded).map(({ service }) => service);
-  const usesBaseline = needed.length > 0 || (serving !== undefined && openLosses(evidenceOf(after)).length > 0);
+  const usesBaseline = needed.length > 0 || (serving !== undefined && excusableCount(evidenceOf(after)) > 0);
   if (usesBaseline) await stopServices(run);
   const { failures } =
     needed.length === 0 ? { failures: [] } : await startDatabases(baseline, { release: serving, only: needed });
@@ -57,10 +75,11 @@ export async function compareData(session: CopySession, inputs: ComparisonInputs
         '; ',
       )}`,
     );
-  let evidence = evidenceOf(await run.readData('before'));
-  let doubt: Verdict | undefined;
-  if (serving !== undefined && openLosses(evidence).length > 0)
-    ({ doubt, evidence } = await runServingRelease(baseline, serving, inputs, evidence));
+  const first = evidenceOf(await run.readData('before'));
+  const { doubt, evidence } =
+    serving !== undefined && excusableCount(first) > 0
+      ? await attributeLosses(session, serving, inputs, first)
+      : { doubt: undefined, evidence: first };
   const result = { ...judgeData(evidence), ...doubt };
   if (result.phase !== 'Passed' && run.ports.copy.spec.keep === true) {
     await stopServices(run);
@@ -73,44 +92,84 @@ export async function compareData(session: CopySession, inputs: ComparisonInputs
   return { ...result, services: undefined };
 }
 
-/**
- * Runs the serving release on the captured data, at least as long as the rehearsal has run services, and then while it
- * explains further losses. `doubt` says why the remaining losses may be its own too.
- */
-async function runServingRelease(
-  baseline: CopySession,
+/** Finds the losses of the one-off services, and lets the serving release excuse the others. */
+async function attributeLosses(
+  session: CopySession,
   serving: CopiedRelease,
-  { ranMs, usual }: ComparisonInputs,
+  inputs: ComparisonInputs,
   first: DataEvidence,
-): Promise<{ readonly evidence: DataEvidence; readonly doubt?: Verdict }> {
-  const { run } = baseline;
+): Promise<Finding> {
+  const isolated = inputs.isolation
+    ? { ...inputs.isolation, evidence: first }
+    : await findScriptedLosses(session, serving, inputs, first);
+  await inputs.saveIsolation({ doubt: isolated.doubt });
+  if (excusableCount(isolated.evidence) === 0) return isolated;
+  const routes = hostRoutes(serving.objects);
+  const pages = { routes, wanted: pagesOf(routes, inputs.usual) };
+  // A request can change data too.
+  const inspect = () => requestPages(session.run, pages, ({ status }) => (status > 500 ? inputs.ranMs : 0));
+  const replay = { release: serving, inspect, ranMs: inputs.ranMs, excusesScripts: false };
+  const { doubt, evidence } = await runOnBaseline(session, replay, isolated.evidence);
+  if (scriptedCount(evidence) > 0) return { evidence };
+  return { evidence, doubt: doubt ?? (judgeData(evidence).phase === 'Passed' ? isolated.doubt : undefined) };
+}
+
+/** A database can change data by itself, so the services beside the scripts then run once more without them. */
+async function findScriptedLosses(
+  session: CopySession,
+  serving: CopiedRelease,
+  { scripts }: ComparisonInputs,
+  first: DataEvidence,
+): Promise<Finding> {
+  const isolation = await isolationOf(session, scripts);
+  if (scripts.length === 0 || !openLosses(first).some(({ claim }) => isolation.claims.includes(claim)))
+    return { evidence: first };
+  const result = await runIsolated(session, isolation);
+  if ('doubt' in result) return { ...result, evidence: first };
+  const evidence = { ...first, report: result.report };
+  const release = withOnly(serving, isolation.others);
+  if (scriptedCount(evidence) === 0 || release.workloads.length === 0) return { evidence };
+  return await runOnBaseline(
+    session,
+    { release, inspect: async () => [], ranMs: result.ranMs, excusesScripts: true },
+    evidence,
+  );
+}
+
+interface Replay {
+  readonly release: CopiedRelease;
+  inspect(): Promise<unknown>;
+  readonly ranMs: number;
+  readonly excusesScripts: boolean;
+}
+
+/** Runs services on the captured data for at least `ranMs`, and then while they explain further losses. */
+async function runOnBaseline(session: CopySession, replay: Replay, first: DataEvidence): Promise<Finding> {
+  const { excusesScripts, inspect, ranMs, release } = replay;
+  const { run } = session;
   const { clock, timers } = run.target.world;
   const beginMs = clock.wallMs();
-  const routes = hostRoutes(serving.objects);
-  // A request can change data too.
-  const request = () =>
-    requestPages(run, { routes, wanted: pagesOf(routes, usual) }, ({ status }) => (status > 500 ? ranMs : 0));
-  const { failures } = await start(baseline, serving, request, { steadyMs: 0 });
-  const openCount = (evidence: DataEvidence): number => openLosses(evidence).reduce((sum, { count }) => sum + count, 0);
+  const [failure] = (await start(onBaseline(session), release, inspect, { steadyMs: 0 })).failures;
+  const openCount = excusesScripts ? scriptedCount : excusableCount;
   for (let [open, progressedMs] = [openCount(first), -Infinity]; ; await timers.sleep(roundMs)) {
     const nowMs = clock.wallMs();
-    const evidence = { ...first, report: await run.readData('control') };
-    if (openCount(evidence) < open) [open, progressedMs] = [openCount(evidence), clock.wallMs()];
+    const evidence = { ...first, report: await run.readData('control', { excusesScripts }) };
+    if (openCount(evidence) < open) progressedMs = clock.wallMs();
+    open = openCount(evidence);
     if (open === 0) return { evidence };
-    const [failure] = failures;
     if (failure !== undefined)
       return {
         evidence,
         doubt: inconclusive(
-          `data has changed, and ${serving.title} does not run again to show whether it does the same: ${failure.text}`,
+          `data has changed, and ${release.title} does not run again to show whether it does the same: ${failure.text}`,
         ),
       };
     if (nowMs >= Math.max(beginMs + ranMs, progressedMs + progressMs)) return { evidence };
     if (nowMs >= beginMs + ranMs + run.timeoutSeconds * 1_000)
       return {
         evidence,
-        doubt: inconclusive(`${serving.title} is still changing the same data itself. To wait longer, pass --timeout`),
+        doubt: inconclusive(`${release.title} is still changing the same data itself. To wait longer, pass --timeout`),
       };
-    await run.save({ message: `checking whether ${serving.title} makes the same ${counted(open, 'change')}` });
+    await run.save({ message: `checking whether ${release.title} makes the same ${counted(open, 'change')}` });
   }
 }

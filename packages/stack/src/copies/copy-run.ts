@@ -71,7 +71,10 @@ export class CopyRun extends StatusRun<StackCopyStatus, CopyPorts> {
   }
 
   /** Shows the nodes' progress in the status meanwhile. */
-  async readData(step: DataStep, details: Pick<DataRequest, 'delivered' | 'limitSeconds'> = {}): Promise<DataReport> {
+  async readData(
+    step: DataStep,
+    details: Pick<DataRequest, 'delivered' | 'excusesScripts' | 'limitSeconds'> = {},
+  ): Promise<DataReport> {
     let saving = Promise.resolve();
     const report = await this.ports.readData({ step, patienceSeconds: this.timeoutSeconds, ...details }, (text) => {
       // A status that cannot be stored also fails the next save, which ends the run.

@@ -43,7 +43,7 @@ export function sessionOf(
 ): CopySession {
   const { images: _images, ...variables } = settings;
   const place = { namespace: run.target.namespace, directories: data.directories, ...variables };
-  const imagesOf = (release: CopiedRelease) => (release === inputs.planned ? settings.images : undefined);
+  const imagesOf = (release: CopiedRelease) => (release.title === inputs.planned.title ? settings.images : undefined);
   const servicesOf = (release: CopiedRelease) => copiedServices(release, { ...place, images: imagesOf(release) });
   let signs: DatabaseSigns | undefined;
   const databasesOf = async (release: CopiedRelease): Promise<readonly CopyService[]> => {

@@ -45,6 +45,7 @@ function lossText(loss: DataLoss, names: VolumeNames): string {
   const title = titleOf(loss, names);
   if (successor !== undefined)
     return `${title}: the new database ${successor} has the same tables, but lacks ${counted(count, column ? 'value' : row)}`;
+  if (change === 'reset') return `${title}: its sequence is set back, so new rows will get values that exist`;
   if (column !== undefined)
     return `${title}: ${change === 'removed' ? `the column is dropped with ${counted(count, 'value')}` : `${counted(count, 'value')} overwritten`}`;
   if (kind === undefined)

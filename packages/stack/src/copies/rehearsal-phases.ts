@@ -4,11 +4,12 @@ import type { RefusedConnection } from '@berth/api';
 import { type UsualPage, usualPages } from '@berth/api/requests';
 import type { ActiveCopyPhase, ReportLine } from '@berth/api/stack';
 import { objectName } from '@berth/compose';
+import { serviceState } from '../cluster/service-state.ts';
 import { errorText, type HostAnswer, hostRoutes, isError, patienceMs } from '../releases/host-verdicts.ts';
 import { templatesHash } from '../releases/release-gate.ts';
 import type { ReleaseRequest } from '../releases/release-request.ts';
 import { createBaseline } from './baseline.ts';
-import { compareData } from './comparison-phase.ts';
+import { type ComparisonInputs, compareData } from './comparison-phase.ts';
 import { copyObstacle, fillCopy, missingRoom } from './copy-filling.ts';
 import { CopyLimit, restartsOf, serviceLines } from './copy-rollout.ts';
 import type { CopyChange, CopyRun } from './copy-run.ts';
@@ -44,7 +45,7 @@ export interface Rehearsal extends CopySession {
 }
 
 /** What the serving release has done on the copy. */
-interface Observations {
+interface Observations extends Partial<Pick<ComparisonInputs, 'isolation' | 'scripts'>> {
   readonly usual: readonly Pick<UsualPage, 'host' | 'path'>[];
   readonly working: WorkingPages;
   readonly refused: readonly RefusedConnection[];
@@ -67,8 +68,13 @@ export const rehearsalSteps: CopySteps<Rehearsal> = {
   Checking: runChecks,
   RollingBack: runEarlierCode,
   Comparing(rehearsal) {
-    const { readMs = 0, startedMs, usual } = observationsOf(rehearsal.run);
-    return compareData(rehearsal, { request: rehearsal.request, usual, ranMs: readMs - startedMs });
+    const { request, run } = rehearsal;
+    const observations = observationsOf(run);
+    const { isolation, readMs = 0, scripts = [], startedMs, usual } = observations;
+    return compareData(rehearsal, {
+      ...{ isolation, request, scripts, usual, ranMs: readMs - startedMs },
+      saveIsolation: (result) => run.save({ control: stored({ ...observations, isolation: result }) }),
+    });
   },
 };
 
@@ -184,7 +190,7 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
     const answers = await requestPages(run, { routes, wanted: pagesOf(routes, usual) }, patience);
     return { answers, late };
   };
-  const { failures, found, lines } = await start(rehearsal, planned, inspect, { steadyMs, workers });
+  const { failures, found, lines, live } = await start(rehearsal, planned, inspect, { steadyMs, workers });
   if (found === undefined) return { ...(await judged(rehearsal, failures, 'Checking')), lines };
   const broken = found.answers.filter((each) => isBroken(each, working, routes));
   const all = [...failures, ...broken.map((each) => ({ service: each.workload, text: errorText(each) }))];
@@ -195,9 +201,13 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
     const own = broken.find(({ workload }) => workload === report.name);
     return own ? { ...report, evidence: { pod: own.pod, container: own.container, isReady: true } } : report;
   });
+  const scripts = planned.workloads.flatMap(({ lifetime, workload: { metadata } }) => {
+    const own = lifetime === undefined ? undefined : live.get(metadata.name ?? '');
+    return own && serviceState(own.workload, own.pods).isCompleted ? (metadata.name ?? []) : [];
+  });
   return {
     ...(await judged(rehearsal, all, 'Checking')),
-    control: stored({ ...observations, readMs: run.source.world.clock.wallMs() }),
+    control: stored({ ...observations, scripts, readMs: run.source.world.clock.wallMs() }),
     services,
     lines: [
       ...lines,

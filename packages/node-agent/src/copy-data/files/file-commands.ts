@@ -1,6 +1,15 @@
 import type { DataLoss } from '@berth/api/databases';
 
-export type FileLoss = Pick<DataLoss, 'change' | 'count' | 'examples' | 'excused' | 'table' | 'total'>;
+export type FileLoss = Pick<DataLoss, 'change' | 'count' | 'examples' | 'excused' | 'scripted' | 'table' | 'total'>;
+
+export interface ComparedFiles {
+  /** The files and directories of servers, which are not compared. The empty path is the whole volume. */
+  readonly skipped: readonly string[];
+  /** The release has begun after this time. */
+  readonly markedMs: number;
+}
+
+type Roots = Readonly<Record<'before' | 'after', string>>;
 
 export interface FileSurvey {
   /** Without links, as restic counts them. */
@@ -21,13 +30,11 @@ export interface FileChanges {
 /** The input of each command of `file-store-program.ts`, and its result. Paths within a volume are relative. */
 export interface FileCommands {
   readonly survey: [{ readonly root: string; readonly markers: readonly string[] }, FileSurvey];
-  /** `skipped` has the files and directories of servers. The empty path is the whole volume. */
-  readonly compare: [
-    Readonly<Record<'before' | 'after', string>> & { readonly skipped: readonly string[] },
-    FileChanges,
-  ];
+  readonly compare: [Roots & ComparedFiles, FileChanges];
+  /** Notes the losses that the one-off services have caused alone, at `after`. */
+  readonly attribute: [Roots, readonly FileLoss[]];
   /** Excuses the losses that the baseline at `root` has had since the comparison. */
-  readonly excuse: [{ readonly root: string }, readonly FileLoss[]];
+  readonly excuse: [{ readonly root: string; readonly excusesScripts: boolean }, readonly FileLoss[]];
   /** Clones SQLite files with their journals into the directory `to`, each named by its index. Gives those that exist. */
   readonly clone: [
     { readonly root: string; readonly paths: readonly string[]; readonly to: string },

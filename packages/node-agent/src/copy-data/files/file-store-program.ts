@@ -23,12 +23,19 @@ const commands: { readonly [Name in keyof FileCommands]: (input: FileCommands[Na
     using before = new VolumeTree(input.before);
     using after = new VolumeTree(input.after);
     using store = new FileStore(storePath);
-    return store.compare({ before, after }, input.skipped);
+    return store.compare({ before, after }, input);
   },
-  excuse({ root }) {
+  attribute(input) {
+    using before = new VolumeTree(input.before);
+    using after = new VolumeTree(input.after);
+    using store = new FileStore(storePath);
+    store.attribute({ before, after });
+    return store.losses();
+  },
+  excuse({ excusesScripts, root }) {
     using tree = new VolumeTree(root);
     using store = new FileStore(storePath);
-    store.excuse(tree);
+    store.excuse(tree, excusesScripts);
     return store.losses();
   },
   clone({ paths, root, to }) {

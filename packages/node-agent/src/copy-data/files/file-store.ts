@@ -1,6 +1,7 @@
 // The files of one volume before and after a release, in an SQLite file, and what the release has lost of them.
 import { DatabaseSync } from 'node:sqlite';
-import type { FileChanges, FileLoss } from './file-commands.ts';
+import { hasShrunk } from '../rows/value-changes.ts';
+import type { ComparedFiles, FileChanges, FileLoss } from './file-commands.ts';
 import { pathOfText, textOfPath, type VolumeTree } from './volume-tree.ts';
 
 interface FileRow {
@@ -34,15 +35,15 @@ export class FileStore implements Disposable {
   }
 
   /**
-   * `before` was cloned from `after` while nothing ran. So a file whose inode has not changed since its clone was made
-   * is not read: no program can set that time. A file that has only grown, or has moved with its content, is no loss.
+   * Both trees began with the same files. So one whose inode has not changed since `markedMs` is not read: no program
+   * can set that time. A file that has only grown, or has moved with its content, is no loss.
    */
-  compare(trees: Trees, skipped: readonly string[]): FileChanges {
+  compare(trees: Trees, { markedMs, skipped }: ComparedFiles): FileChanges {
     const paths = new Set(skipped.map(pathOfText));
     const [before, after] = [this.#list('before', trees.before, paths), this.#list('after', trees.after, paths)];
     this.#store.exec(`create table same as select b.path from before b join after a using (path)
-        where a.size = b.size and a.mtime = b.mtime and a.ctime < b.ctime;
-      create table lost (path primary key, size, mtime, digest, change, excused);
+        where a.size = b.size and a.mtime = b.mtime and a.ctime < ${markedMs};
+      create table lost (path primary key, size, mtime, digest, change, excused, scripted);
       create table added (path primary key, size, digest)`);
     const databases = new Set([...before, ...after]);
     const changed = new Set<string>();
@@ -62,15 +63,32 @@ export class FileStore implements Disposable {
     return { files: this.#total(), losses: this.losses(), sqlite };
   }
 
-  /** A deletion excuses any loss of the file. Rewriting it excuses its replacement, but appending to it does not. */
-  excuse(control: VolumeTree): void {
-    const excuse = this.#store.prepare('update lost set excused = 1 where path = ?');
-    const open = this.#rows<FileRow & Pick<FileLoss, 'change'>>('select * from lost where not excused');
-    for (const { change, digest, mtime, path, size } of open) {
+  /** `after` has the files as the one-off services alone have left them. */
+  attribute({ after, before }: Trees): void {
+    const note = this.#store.prepare('update lost set scripted = 1 where path = ?');
+    for (const { path, size } of this.#rows('select * from lost')) {
+      const later = after.digest(path, size);
+      if (later === undefined || later !== before.digest(path, size)) note.run(path);
+    }
+  }
+
+  /**
+   * A deletion excuses any loss of the file. Rewriting it excuses its replacement, unless only the release has left
+   * little of it. Appending to it excuses nothing.
+   */
+  excuse(control: VolumeTree, excusesScripts: boolean): void {
+    const excuse = this.#store.prepare('update lost set excused = 1, scripted = 0 where path = ?');
+    const open = this.#rows<FileRow & { readonly laterSize: number | null }>(
+      `select lost.*, after.size as laterSize from lost left join after using (path)
+        where not excused and (not scripted or ${excusesScripts})`,
+    );
+    for (const { digest, laterSize, mtime, path, size } of open) {
       const now = control.facts(path);
-      const isRewritten = (): boolean =>
-        now?.mtimeMs !== mtime && ((now?.size ?? 0) <= size || control.digest(path, size) !== digest);
-      if (now === undefined || (change === 'overwritten' && isRewritten())) excuse.run(path);
+      if (now !== undefined) {
+        if (laterSize === null || hasShrunk(Math.min(size, now.size), laterSize)) continue;
+        if (now.mtimeMs === mtime || (now.size > size && control.digest(path, size) === digest)) continue;
+      }
+      excuse.run(path);
     }
   }
 
@@ -81,8 +99,9 @@ export class FileStore implements Disposable {
     const examples = this.#store.prepare(
       `select path from lost where ${group} = ? and change = ? and not excused order by path limit ${examplesMax}`,
     );
-    const groups = this.#rows<Pick<FileLoss, 'change' | 'count' | 'excused'> & { readonly top: string }>(
-      `select ${group} as top, change, sum(not excused) as count, sum(excused) as excused from lost group by top, change`,
+    const groups = this.#rows<Pick<FileLoss, 'change' | 'count' | 'excused' | 'scripted'> & { readonly top: string }>(
+      `select ${group} as top, change, sum(not excused) as count, sum(excused) as excused, sum(scripted) as scripted
+        from lost group by top, change`,
     );
     const total = this.#total();
     return [...groups].map(({ top: directory, ...loss }) => ({
@@ -113,7 +132,7 @@ export class FileStore implements Disposable {
       this.#store.prepare('delete from added where path = ?').run(path);
     else
       this.#store
-        .prepare('insert into lost values (?, ?, ?, ?, ?, 0)')
+        .prepare('insert into lost values (?, ?, ?, ?, ?, 0, 0)')
         .run(path, size, mtime, digest, exists ? 'overwritten' : 'deleted');
   }
 

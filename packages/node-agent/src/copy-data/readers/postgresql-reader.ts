@@ -24,7 +24,7 @@ client() { "$psql" -XAtqw -v ON_ERROR_STOP=1 "$@"; }`;
 
 /** Every value has one text, and a policy that would hide rows is an error. */
 const settings = `set statement_timeout = 0; set lock_timeout = 0; set row_security = off; set search_path = pg_catalog;
-set timezone = 'UTC'; set datestyle = 'ISO'; set intervalstyle = 'postgres'; set extra_float_digits = 3;
+set time zone 0; set datestyle = 'ISO'; set intervalstyle = 'postgres'; set extra_float_digits = 3;
 set bytea_output = 'hex'; set jit = off;`;
 
 const databasesQuery =
@@ -70,6 +70,16 @@ select $$set statement_timeout = '500ms'$$ union all select format($$
   join pg_class on oid = part and relpersistence = 'p' and relkind = 'r'$$,
   c.oid, case when c.relkind = 'r' then 'only' end, n.nspname, c.relname) from ${ownTables} \gexec`;
 
+/** Prints the table and the column of each sequence that lags. The index gives the largest value without a scan. */
+const laggingScript = String.raw`
+\set ON_ERROR_STOP off
+select format($$select jsonb_build_array(%L, %L) from %s where last_value::numeric + is_called::int <= (select max(%I) from %s)$$,
+  ${tableName}, a.attname, s.seqrelid::regclass, a.attname, c.oid::regclass)
+from pg_sequence s join pg_depend d on d.classid = 'pg_class'::regclass and d.objid = s.seqrelid and d.refclassid = d.classid
+  join pg_attribute a on a.attrelid = d.refobjid and a.attnum = d.refobjsubid, ${ownTables} and c.oid = a.attrelid
+  and s.seqincrement > 0 and not s.seqcycle
+  and exists (select from pg_index where indrelid = c.oid and indisunique and indnatts = 1 and indkey[0] = a.attnum) \gexec`;
+
 const locksQuery = `select database || ' ' || relation, mode = 'AccessExclusiveLock', virtualtransaction from pg_locks
 where locktype = 'relation' and granted
   and mode in ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock');`;
@@ -90,8 +100,15 @@ function copyStatement({ columns, reference }: Table): string {
 
 async function listedTables(shell: ServerShell, database: string): Promise<Database & { tables: ListedTable[] }> {
   try {
-    const lines = await shell.lines('client', `${settings} ${tablesQuery}`, { database });
-    return { name: database, tables: lines.map((line) => JSON.parse(line) as ListedTable) };
+    const lines = await shell.lines('client', `${settings} ${tablesQuery}; ${laggingScript}`, { database });
+    const found = lines.map((line) => JSON.parse(line) as ListedTable | [string, string]);
+    const lagging = found.filter((each) => Array.isArray(each));
+    const tables = found.flatMap((each) =>
+      Array.isArray(each)
+        ? []
+        : { ...each, lagging: lagging.flatMap(([table, column]) => (table === each.name ? column : [])) },
+    );
+    return { name: database, tables };
   } catch (error) {
     if (error instanceof ReadTimeout) throw error;
     return { name: database, tables: [], problem: messageOf(error) };

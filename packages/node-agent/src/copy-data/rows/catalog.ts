@@ -16,6 +16,8 @@ export interface Table {
   readonly version?: string | undefined;
   /** How its reader names it in a statement. */
   readonly reference: string;
+  /** The columns of unique indexes whose sequence will give a value that is not above all present ones. */
+  readonly lagging?: readonly string[];
   /** The names under which its server reports its locks. */
   readonly lockIds?: readonly string[];
 }
@@ -52,6 +54,17 @@ export function sameColumn({ id, name }: Column, earlier: Table, { columns }: Ta
 export function isUntouched(earlier: Table, later: Table): boolean {
   const hasSameFiles = earlier.version !== undefined && earlier.version === later.version;
   return hasSameFiles && earlier.columns.every((column) => sameColumn(column, earlier, later)?.id === column.id);
+}
+
+/** The columns whose sequence the release has set back behind their values. */
+export function resetColumns(
+  earlier: Database,
+  later: Database,
+): readonly Readonly<Record<'table' | 'column', string>>[] {
+  return later.tables.flatMap(({ lagging = [], name: table }) => {
+    const known = earlier.tables.find(({ name }) => name === table)?.lagging ?? [];
+    return lagging.filter((column) => !known.includes(column)).map((column) => ({ table, column }));
+  });
 }
 
 export interface ReadingPlan {

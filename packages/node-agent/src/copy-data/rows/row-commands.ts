@@ -8,5 +8,6 @@ export interface RowCommands {
     { readonly added: readonly string[]; readonly renamed: readonly (readonly [string, string])[] },
     { readonly renames: readonly TableRename[]; readonly losses: readonly TableLoss[] },
   ];
-  readonly excuse: [{ readonly names: readonly string[] }, readonly TableLoss[]];
+  readonly attribute: [{ readonly names: readonly string[] }, readonly TableLoss[]];
+  readonly excuse: [{ readonly names: readonly string[]; readonly excusesScripts: boolean }, readonly TableLoss[]];
 }

@@ -109,11 +109,13 @@ function columnPairs(store: DatabaseSync, before: StoredTable, after: StoredTabl
   });
 }
 
-/** The `from` clause, and the conditions for a row that is gone and for a value that differs. */
+/** The `from` clause, the condition for a row that is gone, and the condition and the result for a value that differs. */
 interface Matching {
   readonly from: string;
   readonly gone: string;
   differs(pair: ColumnPair): string;
+  /** The expression of the later value. Without a key, it is not known. */
+  later?(pair: ColumnPair): string;
 }
 
 function byKey(store: DatabaseSync, before: StoredTable, after: StoredTable, key: readonly ColumnPair[]): Matching {
@@ -124,9 +126,10 @@ function byKey(store: DatabaseSync, before: StoredTable, after: StoredTable, key
   return {
     from: `${before.sql} b left join ${after.sql} a on ${matches}`,
     gone: 'a.rowid is null',
+    later: (pair) => pair.after('a.'),
     differs(pair) {
       const [earlier, later] = [pair.before('b.'), pair.after('a.')];
-      return `${earlier} is not ${later} and not follows_rename(${earlier}, ${later})`;
+      return `a.rowid is not null and ${earlier} is not ${later} and not follows_rename(${earlier}, ${later})`;
     },
   };
 }
@@ -151,9 +154,13 @@ function byValues(
   };
 }
 
+/** In a table of losses, this stands in the place of a column's index if the whole row is missing. */
+export const wholeRow = -1;
+
 /**
- * Creates the table `name` with a row for each row of `before` that has lost something. Its column `gone` is 1 if the
- * row is missing, and otherwise `c0`, `c1` and so on are 1 for each value that is. A null that has got a value is no loss.
+ * Creates the table `name` with a row for each loss: the `id` of the row in `before`, the index `col` of the column,
+ * and the `change`. A null that has got a value is no loss. Two losses of a column with the same `kind` differ only in
+ * their row: a number or a time has moved in the same direction, or the same text has become the same other text.
  */
 export function markDifferences(
   store: DatabaseSync,
@@ -162,13 +169,11 @@ export function markDifferences(
   after: StoredTable | undefined,
 ): Differences {
   const { columns, key: keyNames } = before.table;
-  const flags = columns.map((_, index) => `c${index}`);
-  store.exec(`drop table if exists ${name}; create table ${name} (id integer primary key, ${['gone', ...flags]})`);
   const pairs = after === undefined ? [] : columnPairs(store, before, after);
   const pairAt = (index: number): ColumnPair | undefined => pairs.find((each) => each.index === index);
   const key = pairs.filter(({ index }) => keyNames.includes(columns[index]?.name ?? ''));
   const isKeyed = key.length > 0 && key.length === keyNames.length;
-  const { differs, from, gone }: Matching =
+  const { differs, from, gone, later }: Matching =
     after === undefined
       ? { from: `${before.sql} b`, gone: '1', differs: () => '0' }
       : isKeyed
@@ -176,12 +181,31 @@ export function markDifferences(
         : byValues(store, before, after, pairs);
   const lost = columns.map((_, index) => {
     const pair = pairAt(index);
-    return `b.c${index} is not null and ${pair === undefined ? 1 : differs(pair)} as c${index}`;
+    const values = pair && later && `json_array(${pair.before('b.')}, ${later(pair)})`;
+    const isLost = `b.c${index} is not null and ${pair === undefined ? 1 : differs(pair)}`;
+    return `iif(${isLost}, ${values ?? "'[]'"}, null)`;
   });
+  const flags = columns.map((_, index) => `c${index}`);
   // The limit keeps SQLite from evaluating each condition twice.
-  store.exec(`insert or ignore into ${name} select ${['id', 'gone', ...flags.map((each) => `${each} and not gone`)]}
-    from (select ${['b.rowid as id', `${gone} as gone`, ...lost]} from ${from} limit -1 offset 0)
-    where 1 in (${['gone', ...flags]})`);
+  store.exec(`drop table if exists changed; create table changed (${['id', 'gone', ...flags]});
+    insert into changed with compared (${['id', 'gone', ...flags]})
+      as (select ${['b.rowid', gone, ...lost]} from ${from} limit -1 offset 0)
+    select * from compared where gone or 1 in (${flags.map((each) => `${each} is not null`)});
+    drop table if exists ${name};
+    create table ${name} (col, id, change, kind, state default 'open', primary key (col, id)) without rowid;
+    insert or ignore into ${name} (col, id) select ${wholeRow}, id from changed where gone`);
+  const counts = store.prepare(`select ${[0, ...flags.map((each) => `count(${each})`)]} from changed where not gone`);
+  counts.setReturnArrays(true);
+  for (const [index, count] of Object.values(counts.get() ?? [])
+    .slice(1)
+    .entries()) {
+    if (count === 0) continue;
+    const known = later === undefined ? "'unknown'" : `change_of(c${index} ->> 0, c${index} ->> 1)`;
+    store.exec(`insert or ignore into ${name} (col, id, change, kind)
+      select ${index}, id, change, iif(change in ('raised', 'lowered'), change, nullif(own, '[]'))
+      from (select id, c${index} as own, ${pairAt(index) === undefined ? "'dropped'" : known} as change
+        from changed where c${index} is not null and not gone limit -1 offset 0)`);
+  }
   const successors = columns.map((_, index) => after?.table.columns[pairAt(index)?.laterIndex ?? -1]?.name ?? null);
   return { successors, isKeyed };
 }

@@ -28,8 +28,12 @@ const commands: {
 } = {
   load: ({ side, tables }) => store.load(side, tables, rows()),
   compare: async ({ added, renamed }) => ({ renames: store.compare(added, renamed), losses: store.losses() }),
-  async excuse({ names }) {
-    store.excuse(names);
+  async attribute({ names }) {
+    store.attribute(names);
+    return store.losses();
+  },
+  async excuse({ excusesScripts, names }) {
+    store.excuse(names, excusesScripts);
     return store.losses();
   },
 };

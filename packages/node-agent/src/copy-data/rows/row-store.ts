@@ -9,11 +9,16 @@ import {
   plainValue,
   type StoredTable,
   singleValue,
+  wholeRow,
 } from './row-differences.ts';
+import { changeOf } from './value-changes.ts';
 
-/** `control` is the state in which the serving release has left the data. The rows of `counted` are not kept. */
+/**
+ * `control` is the state in which the serving release, or the one-off services alone, have left the data. The rows of
+ * `counted` are not kept.
+ */
 export type Side = 'before' | 'after' | 'control' | 'counted';
-export type TableLoss = Pick<DataLoss, 'change' | 'column' | 'count' | 'excused' | 'total'> & {
+export type TableLoss = Pick<DataLoss, 'change' | 'column' | 'count' | 'excused' | 'scripted' | 'total'> & {
   readonly table: string;
 };
 export type TableRename = Pick<DataRename, 'column' | 'table' | 'to'>;
@@ -32,23 +37,28 @@ interface Loading {
   end(): number;
 }
 
-/** In the table of an entry's losses, this replaces the 1 of a loss that the serving release causes too. */
-const excused = 2;
+/**
+ * The `state` of a loss in this table begins as `open`. It becomes `scripted` if the one-off services cause it alone,
+ * `excused` if the serving release causes it too, and `alike` if that release has caused one of its kind in another row.
+ */
 const lossesOf = ({ sql }: StoredTable): string => `${sql}_lost`;
-const flagsOf = ({ table }: StoredTable): readonly string[] => table.columns.map((_, index) => `c${index}`);
 
 export class RowStore implements Disposable {
   readonly #store: DatabaseSync;
-  readonly #renamed: (readonly [string, string])[] = [];
+  readonly #renamed: (readonly [string, string])[];
 
   constructor(path: string) {
     this.#store = new DatabaseSync(path);
     this.#store.function('plain_value', { deterministic: true }, plainValue);
     this.#store.function('single_value', { deterministic: true }, singleValue);
+    this.#store.function('change_of', { deterministic: true }, changeOf);
     this.#store.function('follows_rename', (earlier, later) => Number(followsRename(this.#renamed, earlier, later)));
     this.#store.exec(`pragma journal_mode = off; pragma synchronous = off; pragma temp_store = file;
       pragma cache_size = -32768;
-      create table if not exists entries (id integer primary key autoincrement, side, name, definition, rows, outcome)`);
+      create table if not exists entries (id integer primary key autoincrement, side, name, definition, rows, outcome);
+      create table if not exists renamed (earlier, later)`);
+    const renamed = this.#store.prepare('select * from renamed').all();
+    this.#renamed = renamed.map(({ earlier, later }) => [String(earlier), String(later)]);
   }
 
   [Symbol.dispose](): void {
@@ -90,7 +100,7 @@ export class RowStore implements Disposable {
     const later = this.#entries('after');
     const remains = ({ table }: Entry): number => Number(later.some((each) => each.table.name === table.name));
     const goneFirst = this.#entries('before').toSorted((one, other) => remains(one) - remains(other));
-    this.#renamed.push(...renamed);
+    for (const names of renamed) this.#rename(...names);
     const unused = new Set(later.filter(({ table }) => added.includes(table.name)));
     return goneFirst.flatMap((entry) => {
       const { columns, name: table } = entry.table;
@@ -101,7 +111,7 @@ export class RowStore implements Disposable {
         return this.#store.prepare(`select 1 from ${lossesOf(entry)} limit 1`).get() === undefined;
       };
       const own = later.find((each) => each.table.name === table) ?? unused.values().find(keepsAll);
-      if (own !== undefined && unused.delete(own)) this.#renamed.push([table, own.table.name]);
+      if (own !== undefined && unused.delete(own)) this.#rename(table, own.table.name);
       const outcome: Outcome = { ...mark(own), isGone: own === undefined };
       this.#store.prepare("update entries set outcome = ? where 't' || id = ?").run(JSON.stringify(outcome), entry.sql);
       return [
@@ -114,44 +124,69 @@ export class RowStore implements Disposable {
     });
   }
 
-  /** Excuses what these tables have lost on the side `control`. One that is missing there is gone. */
-  excuse(names: readonly string[]): void {
-    const controls = this.#entries('control');
-    for (const entry of this.#entries('before').filter(({ table }) => names.includes(table.name))) {
-      const control = controls.find(({ table }) => table.name === entry.table.name);
-      const { isKeyed } = markDifferences(this.#store, 'own', entry, control);
-      const changes = [
-        // Without a key, a deleted row looks like an overwritten one.
-        `gone = iif(lost.gone and (own.gone or ${isKeyed ? 0 : 1}), ${excused}, lost.gone)`,
-        ...flagsOf(entry).map(
-          (each) => `${each} = iif(lost.${each} and (own.gone or own.${each}), ${excused}, lost.${each})`,
-        ),
-      ];
-      this.#store.exec(`update ${lossesOf(entry)} as lost set ${changes} from own where own.id = lost.id`);
-    }
-    for (const { sql } of controls) this.#store.exec(`drop table ${sql}`);
-    this.#store.exec("delete from entries where side = 'control'");
+  /** Notes that the one-off services cause what these tables have lost on the side `control`. */
+  attribute(names: readonly string[]): void {
+    this.#withControl(names, (lost) => {
+      this.#store.exec(`insert or replace into ${lost} select col, id, change, kind, 'scripted' from own`);
+    });
+  }
+
+  /** Excuses what these tables have lost on the side `control` in the same way. */
+  excuse(names: readonly string[], excusesScripts: boolean): void {
+    const open = excusesScripts ? "'open', 'scripted'" : "'open'";
+    this.#withControl(names, (lost, { isKeyed }) => {
+      const hasOwn = (condition: string): string =>
+        `exists (select 1 from own where own.id = lost.id and ${condition})`;
+      // Without a key, a deleted row looks like an overwritten one.
+      this.#store.exec(`create index own_rows on own (id);
+        update ${lost} as lost set state = 'excused' where state in (${open}, 'alike') and ${hasOwn(
+          `(own.col = ${wholeRow} or own.col = lost.col and own.change = lost.change or lost.col = ${wholeRow} and ${!isKeyed})`,
+        )}`);
+      // A worker may choose other rows in each run. Each value that only it has overwritten explains one of that kind.
+      this.#store.exec(`update ${lost} set state = 'alike' where (col, id) in (
+        select col, id from (
+          select col, id, kind, row_number() over (partition by col, kind order by state <> 'alike', id) as n
+          from ${lost} where state in (${open}, 'alike') and kind is not null)
+        join (select col, kind, count(*) as spare from own
+          where not exists (select 1 from ${lost} l where l.col = own.col and l.id = own.id) group by col, kind)
+        using (col, kind) where n <= spare)`);
+    });
   }
 
   losses(): readonly TableLoss[] {
     return this.#entries('before').flatMap((entry) => {
       const { outcome, rows: total, table } = entry;
-      const sums = (value: number): readonly number[] => {
-        const all = ['gone', ...flagsOf(entry)].map((each) => `total(${each} = ${value}) as ${each}`);
-        return Object.values(this.#store.prepare(`select ${all} from ${lossesOf(entry)}`).get() ?? {}).map(Number);
-      };
-      const [counts, excuses] = [sums(1), sums(excused)];
-      const parts: readonly Pick<TableLoss, 'change' | 'column'>[] = [
-        { change: outcome?.isGone ? 'removed' : outcome?.isKeyed ? 'deleted' : 'changed' },
-        ...table.columns.map(({ name }, index) => ({
-          change: outcome?.successors[index] === null ? ('removed' as const) : ('overwritten' as const),
-          column: name,
-        })),
-      ];
-      return parts
-        .map((part, at) => ({ ...part, table: table.name, total, count: counts[at] ?? 0, excused: excuses[at] ?? 0 }))
-        .filter((each) => each.count + each.excused > 0);
+      const sums = this.#store.prepare(`select col, sum(state in ('open', 'scripted')) as count,
+        sum(state = 'scripted') as scripted, sum(state in ('excused', 'alike')) as excused
+        from ${lossesOf(entry)} group by col order by col`);
+      return sums.all().map(({ col, count, excused, scripted }): TableLoss => {
+        const column = table.columns[Number(col)]?.name;
+        const ofRows = outcome?.isGone ? 'removed' : outcome?.isKeyed ? 'deleted' : 'changed';
+        const ofValues = outcome?.successors[Number(col)] === null ? 'removed' : 'overwritten';
+        return {
+          ...(column === undefined ? { change: ofRows } : { change: ofValues, column }),
+          ...{ table: table.name, total, count: Number(count), scripted: Number(scripted), excused: Number(excused) },
+        };
+      });
     });
+  }
+
+  /** While `use` runs, the table `own` has the losses on the side `control`. A table that is missing there is gone. */
+  #withControl(names: readonly string[], use: (lost: string, differences: Differences) => void): void {
+    const controls = this.#entries('control');
+    const named = (name: string | undefined) => controls.find(({ table }) => table.name === name);
+    for (const entry of this.#entries('before').filter(({ table }) => names.includes(table.name))) {
+      const { name } = entry.table;
+      const control = named(name) ?? named(this.#renamed.find(([earlier]) => earlier === name)?.[1]);
+      use(lossesOf(entry), markDifferences(this.#store, 'own', entry, control));
+    }
+    for (const { sql } of controls) this.#store.exec(`drop table ${sql}`);
+    this.#store.exec("delete from entries where side = 'control'");
+  }
+
+  #rename(earlier: string, later: string): void {
+    this.#renamed.push([earlier, later]);
+    this.#store.prepare('insert into renamed values (?, ?)').run(earlier, later);
   }
 
   #begin(side: Side, table: Table): Loading {
