@@ -28,6 +28,7 @@ export const dataGuards: readonly GuardGroup[] = [
       'node-agent/src/copy-data/rows/catalog.ts': {},
       'node-agent/src/copy-data/rows/row-differences.ts': {},
       'node-agent/src/copy-data/rows/row-store.ts': {},
+      'node-agent/src/copy-data/rows/value-changes.ts': {},
     },
     tests: ['node-agent/test/copy-data/row-store.test.ts'],
   },

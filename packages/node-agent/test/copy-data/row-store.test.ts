@@ -1,5 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { type Database, databasePairs, readingPlan, type Table } from '../../src/copy-data/rows/catalog.ts';
+import {
+  type Database,
+  databasePairs,
+  readingPlan,
+  resetColumns,
+  type Table,
+} from '../../src/copy-data/rows/catalog.ts';
 import { followsRename, plainValue } from '../../src/copy-data/rows/row-differences.ts';
 import { RowStore, type Side } from '../../src/copy-data/rows/row-store.ts';
 
@@ -310,6 +316,21 @@ describe('the catalog decides what is read', () => {
     expect(readingPlan(earlier, database('shop', moved))).toEqual({
       ...{ changed: [earlier.tables[1]], wanted: [], kept: [[earlier.tables[0], moved]] },
     });
+  });
+
+  test('a sequence is reset only if it did not lag before', () => {
+    const lagging = (name: string, ...columns: readonly string[]): Table => ({
+      ...tableOf(name, 'a b'),
+      lagging: columns,
+    });
+    const [before, after] = [
+      database('shop', lagging('s', 'b'), lagging('t', 'a')),
+      database('shop', lagging('t', 'a', 'b'), lagging('u', 'a')),
+    ];
+    expect(resetColumns(before, after)).toEqual([
+      { table: 't', column: 'b' },
+      { table: 'u', column: 'a' },
+    ]);
   });
 
   test('a table without a version is always read', () => {

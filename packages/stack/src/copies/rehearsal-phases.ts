@@ -58,9 +58,10 @@ interface Observations extends Partial<Pick<ComparisonInputs, 'isolation' | 'scr
 
 export const rehearsalSteps: CopySteps<Rehearsal> = {
   Preparing: prepare,
-  async Copying({ data, run }) {
+  async Copying({ data, databasesOf, planned, run }) {
     const lines = await fillCopy(run, data);
-    await createBaseline(run, data);
+    // The search for databases lists every file, and the session keeps its result.
+    await Promise.all([createBaseline(run, data), databasesOf(planned)]);
     return { phase: 'StartingControl', lines };
   },
   StartingControl: runControl,
@@ -121,16 +122,16 @@ async function runControl(rehearsal: Rehearsal): Promise<StepResult> {
     if (!isError(each) || !usual.some(({ host, path }) => host + path === each.route.key)) return 0;
     return each.status > 500 ? pageStartMs : steadyMs;
   };
-  const {
-    failures,
-    found: answers = [],
-    lines,
-    live,
-  } = await start(rehearsal, serving, () => requestPages(run, pages, patience));
+  // The nodes note the state of the data while the services show that they stay ready.
+  const inspect = async () => {
+    const found = await requestPages(run, pages, patience);
+    if (!found.some(isMissing)) await run.readData('mark');
+    return found;
+  };
+  const { failures, found: answers = [], lines, live } = await start(rehearsal, serving, inspect);
   const { connections: refused } = await ports.refusals();
   const [failure] = [...failures.map(({ text }) => text), ...answers.filter(isMissing).map(errorText)];
   if (failure !== undefined) return controlVerdict(serving.title, failure, refused);
-  await run.readData('mark');
   const restarts = Object.fromEntries([...live].map(([name, own]) => [name, restartsOf(own)]));
   const control = stored({ usual, working: workingPages(answers), refused, restarts, startedMs });
   const text = 'no usual pages are known yet, so only the hosts are requested';
