@@ -220,6 +220,12 @@ test('the narrowest acceptance is named, and only tables have locks', () => {
   expect(lines.map(({ subject }) => subject)).toEqual(['data', 'data']);
 });
 
+test('a sequence that is set back fails', () => {
+  expect(judge({ losses: [loss({ ...orders, column: 'id', change: 'reset', count: 1 })] }).message).toBe(
+    `orders.id of shop in db: its sequence is set back, so new rows will get values that exist. If that is intended, pass --accept-loss orders.id${orEntry('data-loss:orders.id')}`,
+  );
+});
+
 test('a lock of more than ten seconds fails until it is accepted as a lock', () => {
   const lock = (ms: number, blocks: 'reads' | 'writes' = 'reads', table = 'orders') => ({ ...shop, table, blocks, ms });
   const linesOf = (...locks: DataReport['locks']) => judge({ locks }).lines.slice(2);
@@ -232,6 +238,7 @@ test('a lock of more than ten seconds fails until it is accepted as a lock', () 
   expect(linesOf(lock(12_000), lock(12_500, 'writes'))).toEqual([
     expect.stringContaining('read or written for 12.0 s'),
   ]);
+  expect(judge({ locks: [lock(10_000), lock(10_100, 'writes')] }).phase).toBe('Failed');
   const locks = [lock(9_900), lock(10_100, 'writes')];
   expect(judge({ locks }, ['orders'])).toMatchObject({
     phase: 'Failed',

@@ -158,6 +158,11 @@ test('a file of which only the release has left little is not excused', () => {
   expect(compare(files, release, { control }).losses).toEqual(['. overwritten 1+3 store']);
 });
 
+test('an empty file that is deleted is not excused by a rewrite', () => {
+  const steps: Steps = { control: (at) => writeFileSync(at('a'), '') };
+  expect(compare({ a: '' }, (at) => rmSync(at('a')), steps).losses).toEqual(['. deleted 1+0 a']);
+});
+
 test('the application does not excuse what the one-off services lose alone', () => {
   const files = { a: 'one', b: 'two', c: 'six', d: 'ten' };
   const release: Change = (at) => [rmSync(at('a')), ...['b', 'c', 'd'].map((name) => writeFileSync(at(name), 'new'))];

@@ -1,3 +1,6 @@
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import {
   type Database,
@@ -8,6 +11,7 @@ import {
 } from '../../src/copy-data/rows/catalog.ts';
 import { followsRename, plainValue } from '../../src/copy-data/rows/row-differences.ts';
 import { RowStore, type Side } from '../../src/copy-data/rows/row-store.ts';
+import { changeOf } from '../../src/copy-data/rows/value-changes.ts';
 
 /** By table, a header and rows with spaces between their fields. `*` marks the key, `:` a type, and `-` is null. */
 type Tables = Readonly<Record<string, readonly string[]>>;
@@ -220,11 +224,20 @@ describe('a value that the serving release overwrites too', () => {
     [false, [1, 1, 1]],
     [true, [0, 0, 2]],
   ])('is lost if the one-off services overwrite it alone; excusesScripts: %s', async (excusesScripts, counts) => {
-    using store = new RowStore(':memory:');
+    using directory = mkdtempDisposableSync(join(tmpdir(), 'berth-rows-'));
+    const open = () => new RowStore(join(directory.path, 'store'));
+    using first = open();
     const renamed = (...values: readonly string[]): Tables => ({ u: rows(...values)['t'] ?? [] });
-    await load(store, 'before', rows('1', '1', '1'));
-    await load(store, 'after', rows('101', '2', '1'));
-    store.compare([], [['t', 'u']]);
+    await load(first, 'before', rows('1', '1', '1'));
+    await load(first, 'after', rows('101', '2', '1'));
+    first.compare(
+      [],
+      [
+        ['other', 'moved'],
+        ['t', 'u'],
+      ],
+    );
+    using store = open();
     await load(store, 'control', renamed('100', '1', '1'));
     store.attribute(['t']);
     await load(store, 'control', rows('2', '2', '2'));
@@ -251,10 +264,26 @@ describe('without a primary key', () => {
     expect(await compare({ t: ['a b', '1 x', '2 y'] }, { t: ['a b', '2 y'] })).toEqual(['t changed 1 of 2']);
   });
 
+  test('a value that the serving release overwrites too is excused', async () => {
+    const [after, control] = ['n', 'm'].map((value) => ({ t: ['a b', '1 x', '1 x', '2 -', `3 ${value}`] }));
+    expect(await compare({ t }, after as Tables, control as Tables)).toEqual(['t.b overwritten 0+1 of 4']);
+  });
+
   test('any change of a row by the serving release excuses its loss', async () => {
     const control = { t: ['a b', '1 x', '1 x', '2 -', '3 n'] };
     expect(await compare({ t }, { t: ['a b', '1 x', '1 x'] }, control)).toEqual(['t changed 1+1 of 4']);
   });
+});
+
+test.each([
+  ['h0f', 'vshort', 'emptied'],
+  ['vfourth', 'vx', 'emptied'],
+  ['vmath', 'vx', 'replaced'],
+  ['vx', 'v1', 'replaced'],
+  ['vx', 'v2020-01-01', 'replaced'],
+  ['v2020-01-01', 'vnever', 'replaced'],
+])('%s to %s is %s', (earlier, later, change) => {
+  expect(changeOf(earlier, later)).toBe(change);
 });
 
 test('a table counts only if the next marker follows it', async () => {
