@@ -1,4 +1,5 @@
 // Counts how often a deploy waits for a distant server.
+import { writeFileSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { ApiClient, type ApiRequest } from '../../packages/cli/src/client/api-client.ts';
@@ -58,7 +59,7 @@ const services = {
 
 const files = { key: { file: '.env' } };
 
-test('an unchanged deploy needs at most five round trips', async () => {
+test('an unchanged deploy needs at most five round trips, and so does a change until its release begins', async () => {
   const team = await Checkouts.open();
   team.enter('laptop', {
     'compose.yaml': { services, volumes: { data: {} }, secrets: files, configs: files },
@@ -78,4 +79,9 @@ test('an unchanged deploy needs at most five round trips', async () => {
   const trips = await deploy();
 
   expect(trips.length, trips.map((each) => each.join('\n')).join('\n--\n')).toBeLessThanOrEqual(5);
+
+  writeFileSync('.env', 'PASSWORD=changed\n');
+  const changed = await deploy();
+  const untilRelease = changed.findIndex((each) => each.some((request) => request.startsWith('POST stackreleases')));
+  expect(untilRelease + 1, changed.map((each) => each.join('\n')).join('\n--\n')).toBe(5);
 });

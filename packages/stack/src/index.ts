@@ -8,7 +8,7 @@ export { isStoppedService, type RolledOutWorkload, type ServiceState, serviceSta
 export { isWorking, replicaState, type ServiceStatus, serviceStatus } from './cluster/service-status.ts';
 export { forgetReads, SharedReads, type SharingClient, withSharedReads } from './cluster/shared-reads.ts';
 export { plainUrl, siteUrls } from './cluster/site-urls.ts';
-export { isPolicy, isRouting, managedKinds } from './cluster/stack-kinds.ts';
+export { isPolicy, isRouting, managedKinds, mayCreate } from './cluster/stack-kinds.ts';
 export { checkStackName } from './cluster/stack-name.ts';
 export {
   applyObject,

@@ -157,7 +157,7 @@ export class ApiClient implements Disposable {
         });
       });
     };
-    const isRead = method === 'GET' || path === '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
+    const isRead = method === 'GET' || /^\/apis\/[\w.]+\/v1\/selfsubject(?:access)?reviews$/.test(path);
     const askAlone = isRead ? () => this.#agent.inTurn(ask) : ask;
     const isRepeatable = isRead || apiRequest.query?.['dryRun'] !== undefined || inspectionPath.test(path);
     const canShare = isRepeatable && isShort(apiRequest);

@@ -27,8 +27,9 @@ import {
 import { questioner } from '../terminal/confirmation.ts';
 import { convertDirectories, convertiblePaths } from './directory-conversion.ts';
 import { outgoingCopy } from './directory-copies.ts';
+import { engineFacts } from './image-builds.ts';
 import type { BuildFlags } from './image-choice.ts';
-import { type SendingGuard, sendToNodes, supplyImages } from './image-supply.ts';
+import { type SupplyOptions, sendToNodes, supplyImages } from './image-supply.ts';
 import { knownNodes, localProgram, reviewLocally } from './local-plan.ts';
 import type { RehearsalOptions } from './rehearsal.ts';
 import { release } from './release.ts';
@@ -139,10 +140,15 @@ async function preparePlan(
   given: DeployOptions,
   dialogue: ReviewDialogue,
 ): Promise<{ readonly checked: CheckedPlan | undefined; readonly conversions?: number }> {
+  // The engine answers during the review. A build reports its failure.
+  const engine = read.builds.length > 0 ? knownNodes(shared).then((nodes = []) => engineFacts(nodes)) : undefined;
+  engine?.catch(() => undefined);
   const prepare = (options: DeployOptions) =>
     prepareInNamespace(shared, read, async () => {
+      // The creation of the namespace has ended the earlier reads.
+      readPlanAhead(shared);
       if (!(await confirmBeforeImages(shared, read, options, dialogue))) return undefined;
-      const plan = await planWithImages(shared, read, options);
+      const plan = await planWithImages(shared, read, { ...options, engine });
       const reviewed = plan && (await reviewPlan(shared, plan, options));
       if (!reviewed || !(await dialogue.confirm(await withUnimportedData(shared, plan, reviewed)))) return undefined;
       await sendDirectories(shared, plan);
@@ -252,7 +258,7 @@ export async function planWithImages(
   shared: StackContext,
   whole: ReadStack,
   options: BuildFlags &
-    SendingGuard &
+    SupplyOptions &
     Pick<DeployOptions, 'convertiblePaths' | 'forceRecreate' | 'registryAuth' | 'timeoutSeconds'>,
 ): Promise<StackPlan | undefined> {
   const { forceRecreate = false, registryAuth = true, timeoutSeconds } = options;

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
-import { type ImageNode, masked, repositoryOf, withDigest } from '@berth/api';
+import { type ImageNode, masked, repositoryOf, shortImageName, withDigest } from '@berth/api';
 import type { BuildPlan } from '@berth/compose';
 import { notPrepared } from '@berth/stack';
 import { deployTag } from '../image/deploy-tags.ts';
@@ -27,6 +27,8 @@ export interface Build extends BuildPlan {
 interface BuildOptions {
   readonly push: boolean;
   readonly nodes: readonly ImageNode[];
+  /** If the caller has asked for them already. */
+  readonly engine?: Promise<EngineFacts> | undefined;
   readonly beforeBuild?: BeforeBuild | undefined;
 }
 
@@ -40,14 +42,15 @@ export type BeforeBuild = (finished: readonly BuiltImage[], stage: FinalStage | 
 export async function buildImages(
   { checkout, namespace, terminal }: StackContext,
   plans: readonly Build[],
-  { beforeBuild, nodes, push }: BuildOptions,
+  { beforeBuild, engine, nodes, push }: BuildOptions,
 ): Promise<ReadonlyMap<string, BuiltImage>> {
   const obstacles = plans.flatMap(replacedDataObstacles);
   if (obstacles.length > 0) throw notPrepared(obstacles);
   const built = new Map<string, BuiltImage>();
   /** Services often differ only in their command. */
   const byInputs = new Map<string, LocalImage>();
-  let engine: Promise<EngineFacts> | undefined;
+  /** The image IDs by their names. An unchanged build has its names already. */
+  const named = new Map<string, string>();
   await using cleanups = new AsyncDisposableStack();
   for (const [index, plan] of plans.entries()) {
     const failed = (action: string, remedy: string) => (cause: Error) => {
@@ -55,7 +58,10 @@ export async function buildImages(
       throw notPrepared([problem], { cause });
     };
     const notBuilt = failed('built', 'Correct the error that Docker reports, and deploy again');
-    const tag = (source: string, name: string) => docker('tag', '--', source, name).catch(notBuilt);
+    const tag = async ({ id }: LocalImage, name: string): Promise<void> => {
+      if (named.get(shortImageName(name)) !== id) await docker('tag', '--', id, name).catch(notBuilt);
+      named.set(shortImageName(name), id);
+    };
     engine ??= engineFacts(nodes);
     const { architecture, load } = await engine.catch(notBuilt);
     const platform = platformArguments(plan, { nodes, own: architecture }, terminal);
@@ -76,18 +82,19 @@ export async function buildImages(
         failed('read after its build', 'Choose a builder that can load its result into Docker'),
       );
       byInputs.set(inputs, image);
+      for (const name of image.tags ?? []) named.set(shortImageName(name), image.id);
     }
     const own = deployTag(namespace, plan, image, 'built');
-    await tag(image.id, own);
-    if (plan.replaces !== undefined) {
-      const kept = deployTag(namespace, plan, plan.replaces, 'replaced');
-      await tag(plan.replaces.id, kept);
+    const { replaces } = plan;
+    await tag(image, own);
+    if (replaces !== undefined) {
+      await tag(replaces, deployTag(namespace, plan, replaces, 'replaced'));
       // A later build finds its base by name, so the name is lent to the new image until the builds have ended.
       if (plans.slice(index + 1).some((later) => mentionsImage(later, plan.image))) {
-        cleanups.defer(async () => void (await tag(kept, plan.image)));
-        await tag(own, plan.image);
+        cleanups.defer(() => tag(replaces, plan.image));
+        await tag(image, plan.image);
       }
-    } else for (const name of new Set([plan.image, plan.storedAs ?? plan.image])) await tag(own, name);
+    } else for (const name of new Set([plan.image, plan.storedAs ?? plan.image])) await tag(image, name);
     const reference = push
       ? await pushed(plan.image).catch(failed('pushed', 'Check its name and your `docker login`'))
       : own;
@@ -98,13 +105,13 @@ export async function buildImages(
 
 function ignore(): void {}
 
-interface EngineFacts {
+export interface EngineFacts {
   /** Empty if no node has a known one. */
   readonly architecture: string;
   readonly load: readonly string[];
 }
 
-async function engineFacts(nodes: readonly ImageNode[]): Promise<EngineFacts> {
+export async function engineFacts(nodes: readonly ImageNode[]): Promise<EngineFacts> {
   const [architecture, load] = await Promise.all([
     nodes.some((node) => node.architecture) ? docker('version', '--format', '{{.Server.Arch}}') : '',
     loadArguments(),

@@ -10,7 +10,7 @@ import { docker } from '../image/local-images.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { BasePulls } from './base-pulls.ts';
-import { type BeforeBuild, type BuiltImage, buildImages } from './image-builds.ts';
+import { type BeforeBuild, type BuiltImage, buildImages, type EngineFacts } from './image-builds.ts';
 import { type ChoiceOptions, chooseImages, type ImageChoices } from './image-choice.ts';
 import { areLocal, knownNodes, localProgram } from './local-plan.ts';
 import { readPlanAhead } from './shared-client.ts';
@@ -25,7 +25,9 @@ interface SuppliedImages extends Pick<ImageChoices, 'existing'> {
   readonly read: ReadStack;
 }
 
-export interface SendingGuard {
+export interface SupplyOptions {
+  /** If the caller has asked for them already. */
+  readonly engine?: Promise<EngineFacts> | undefined;
   /** Rejects if the nodes no longer need the images. */
   beforeSending?(): Promise<void>;
 }
@@ -34,7 +36,7 @@ export interface SendingGuard {
 export async function supplyImages(
   shared: StackContext,
   whole: ReadStack,
-  options: Omit<ChoiceOptions, 'nodes' | 'program'> & SendingGuard,
+  options: Omit<ChoiceOptions, 'nodes' | 'program'> & SupplyOptions,
 ): Promise<SuppliedImages> {
   const nodes = (await knownNodes(shared)) ?? [];
   const choices = { ...options, nodes, program: localProgram(shared, nodes) };
@@ -99,16 +101,16 @@ function heldOutput(terminal: Terminal): { readonly terminal: Terminal; release(
 async function provideImages(
   context: StackContext,
   whole: ReadStack,
-  options: ChoiceOptions,
+  options: ChoiceOptions & SupplyOptions,
   beforeBuild?: BeforeBuild,
 ): Promise<SuppliedImages> {
-  const { nodes, push = false } = options;
+  const { engine, nodes, push = false } = options;
   const [built, existing] = [new Map<string, BuiltImage>(), new Map<string, string | undefined>()];
   const provide = async (builds: ReadStack['builds']): Promise<void> => {
     const choices = await chooseImages(context, { ...whole, builds }, options);
     if (choices.obstacles.length > 0) throw notPrepared(choices.obstacles);
     for (const { image, reference } of choices.local.values()) await docker('tag', '--', image.id, reference);
-    const results = await buildImages(context, choices.builds, { push, nodes, beforeBuild });
+    const results = await buildImages(context, choices.builds, { push, nodes, engine, beforeBuild });
     for (const [name, image] of [...choices.local, ...results]) built.set(name, image);
     for (const [name, reference] of choices.existing) existing.set(name, reference);
   };

@@ -1,12 +1,13 @@
 // A deploy requests all that it will read at once, so that a distant server costs few round trips.
 
-import { nodeImages, resources } from '@berth/api';
+import { imageNamespace, nodeImages, resources } from '@berth/api';
 import { localityTest, refuseOldServers, userName } from '@berth/client';
 import { pathOf } from '@berth/client/basics';
 import {
   hasNamespace,
   liveServices,
   managedKinds,
+  mayCreate,
   objectsOf,
   readTurnAhead,
   releaseSelector,
@@ -97,18 +98,38 @@ export function readPlanAhead(shared: StackContext): void {
     ...listedKinds.map((kind) => objectsOf(shared, kind)),
     ...[hasNamespace, liveServices, managedKinds, readTurnAhead, userName].map((read) => read(shared)),
     new NamespaceImages(client, namespace).nodes(),
+    mayCreate(shared, resources.pods),
     refuseOldServers(client),
     client.json({ path: pathOf(resourceOf(resources.serviceAccounts), namespace, 'default') }),
     client.json({ path: pathOf(resourceOf(resources.ingressClasses), undefined, 'berth') }),
   ]);
 }
 
-/** For the start of the command. Writes and watches need a second connection, which is opened meanwhile. */
+/** Further images are inspected when the plan needs them. */
+const inspectedAheadMax = 16;
+
+/** Asks the nodes about the built images that they run, as the first plan will, while the Compose files are read. */
+async function inspectAhead(shared: StackContext): Promise<void> {
+  const images = new NamespaceImages(shared.client, shared.namespace);
+  const [live, nodes] = await Promise.all([liveServices(shared), images.nodes()]);
+  const ready = new Set(nodes.flatMap(({ name, ready }) => (ready ? name : [])));
+  const uses = [...live.values()]
+    .flatMap(({ pods }) => pods)
+    .flatMap(({ spec: { containers, nodeName: node = '' } }) =>
+      containers.map(({ image: name = '' }) => ({ name, node })),
+    )
+    .filter(({ name, node }) => ready.has(node) && imageNamespace(name) !== undefined)
+    .slice(0, inspectedAheadMax);
+  await Promise.all(uses.map(({ name, node }) => images.inspect(node, { name, pull: 'never', pullSecrets: [] })));
+}
+
+/** For the start of the command. The watch and the report's health each need another connection, opened meanwhile. */
 export function readingAhead(context: StackContext): StackContext {
   const own = withSharedClient(context);
   readPlanAhead(sharing(own));
+  inspectAhead(sharing(own)).catch(() => undefined);
   if (context.sharedClient === undefined && context.client.access.servers !== undefined)
-    void Promise.allSettled([context.client.open({ path: '/version' }).then((response) => response.resume())]);
+    void Promise.allSettled([1, 2].map(async () => (await context.client.open({ path: '/version' })).resume()));
   return own;
 }
 

@@ -260,7 +260,9 @@ class Inspector {
   async #inspect(node: string, name: string): Promise<InspectedImage | undefined> {
     const key = `${node} ${name}`;
     if (this.#answers.has(key)) return this.#answers.get(key);
-    const { nodes, pullSecrets } = this.#request;
+    const { nodes } = this.#request;
+    // The images of a namespace are in no registry.
+    const pullSecrets = imageNamespace(name) === undefined ? this.#request.pullSecrets : [];
     const isReady = nodes.some((each) => each.name === node && each.ready);
     if (!isReady) this.unreachableNodes.add(node);
     let answer: InspectedImage | undefined;

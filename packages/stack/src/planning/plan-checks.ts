@@ -20,6 +20,7 @@ import {
   resourceOf,
 } from '../cluster/stack-objects.ts';
 import { hasNamespace, stackCommandLine } from '../cluster/stack-scope.ts';
+import { hasSameTemplate } from '../cluster/stack-view.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
 import { planRemoval, surplusObjects } from './stack-pruning.ts';
 import { displacedObjects, serviceOf } from './stack-transition.ts';
@@ -109,13 +110,18 @@ export async function checkPlan(context: DeployContext, plan: StackPlan): Promis
     };
     const name = nameOf(object, context);
     const own = isRouting(object) ? quiet : context;
+    const live = podOf(object) && !isIdle(object) ? plan.live.get(object.metadata.name ?? '') : undefined;
+    // The pod of a changed template is tried in the same round trip. The server's result decides whether that counts.
+    const trial = live && !hasSameTemplate(object as Workload, live.workload) && checkPod(quiet, object as Workload);
+    if (trial) trial.catch(() => undefined);
     const result = await applyObject(own, manifestOf(object), { dryRun: true }).catch(rejected(name));
     const [before, after] = [result.before, result.after].map((each) =>
       ['spec.template', 'spec.jobTemplate'].flatMap((path) => valuesAt(each, path)),
     );
     if (podOf(object) === undefined || !plan.live.has(result.after.metadata.name)) return result;
     if (deepEqual(before, after)) unchanged.add(result.after.metadata.name);
-    else if (!isIdle(object)) await checkPod(quiet, object as Workload).catch(rejected(`the pods of ${name}`));
+    else if (!isIdle(object))
+      await (trial || checkPod(quiet, object as Workload)).catch(rejected(`the pods of ${name}`));
     return result;
   };
   const checks = new Map<ApiObject, Promise<Applied>>();
