@@ -15,7 +15,7 @@ export function reportTable(rows: readonly Row[]): string {
   return aligned([['', 'times', 'min', 'median', 'max', 'gate', ''], ...cells]);
 }
 
-function median(times: readonly number[]): number {
+export function median(times: readonly number[]): number {
   const sorted = times.toSorted((a, b) => a - b);
   const middle = Math.floor(sorted.length / 2);
   const upper = sorted[middle] ?? Number.NaN;

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { addContext } from '../../../packages/cli/src/remote/saved-context.ts';
 import type { BareMachines } from '../../system/support/bare-machines.ts';
@@ -43,10 +43,7 @@ export async function prepareMachines(
     await engine(relayCommand(socket, '/run/docker.sock', 0, Infinity));
     await laptop(`docker context create desktop --docker host=unix://${socket}; docker context use desktop`);
   }
-  const config = join(directory, 'registry.yaml');
-  const storage = { filesystem: { rootdirectory: join(directory, 'registry') } };
-  writeFileSync(config, JSON.stringify({ version: '0.1', storage, http: { addr: registry } }));
-  for (const shell of [engine, server]) await shell(inBackground(['docker-registry', 'serve', config]));
+  for (const shell of [engine, server]) await shell(registryCommand(directory));
   const archive = await writeLargeImage(join(directory, 'base'), megabytes);
   await engine(`docker ${importArguments(archive, baseImage).map(quoted).join(' ')}; docker push ${baseImage}`);
   rmSync(archive);
@@ -64,6 +61,15 @@ export async function prepareMachines(
   // The first command of a clone starts this build in the background.
   await run(process.execPath, [`${root}scripts/command-bundle.mjs`, `${root}node_modules/.cache/berth/command`]);
   return { laptop, server };
+}
+
+/** Starts the registry on a machine. */
+export function registryCommand(directory: string): string {
+  const config = join(directory, 'registry.yaml');
+  const storage = { filesystem: { rootdirectory: join(directory, 'registry') } };
+  const text = JSON.stringify({ version: '0.1', storage, http: { addr: registry } });
+  if (!existsSync(config)) writeFileSync(config, text);
+  return inBackground(['docker-registry', 'serve', config]);
 }
 
 function inBackground(words: readonly (string | number)[]): string {
