@@ -214,6 +214,7 @@ export {
   recordNamespace,
   runsOn,
   sharedImageNamespace,
+  sharedLayers,
   withoutNamespace,
 } from './core/v1/namespace-images.ts';
 export { isNodeReady, type Node, type NodeSpec, zoneOfNode } from './core/v1/node.ts';

@@ -2,8 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { base64Encode } from '@berth/api';
+import { eventually } from '@berth/testing';
 import { realWorld as world } from '@berth/world';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { deployment } from '../../../test/support/fork/forked-state.ts';
 import { archiveOf, digestOf, savedImage } from '../../../test/support/node-agent/image-store.ts';
 import type { RegistryCredentials } from '../../node-agent/src/engine/engine.ts';
 import { EngineError } from '../../node-agent/src/engine/engine-error.ts';
@@ -25,6 +27,7 @@ const base = randomBytes(100_000).toString('hex');
 const nodes = [{ name: 'a', address: '', ready: true, schedulable: true }];
 const auth = base64Encode(new TextEncoder().encode('ann:secret'));
 let node: ImageNode;
+let joinNode: (name: string) => Promise<ImageNode>;
 let client: ApiClient;
 let registry: { layer: string; isPrivate: boolean; readonly users: (string | undefined)[] };
 let reference: string;
@@ -41,18 +44,25 @@ beforeAll(async () => {
   await server.ready();
   client = open.use(servers.client('s1'));
   const { token } = await createToken(client, { role: 'agent' });
-  node = open.use(await joinImageNode({ url: server.url, gateway: servers.gatewayAddress('s1'), token }, 'a'));
-  Object.assign(node.engine, {
+  const address = { url: server.url, gateway: servers.gatewayAddress('s1'), token };
+  joinNode = async (name) => withRegistry(open.use(await joinImageNode(address, name)));
+  node = await joinNode('a');
+});
+
+function withRegistry(own: ImageNode): ImageNode {
+  Object.assign(own.engine, {
     resolveImage: async (_name: string, credentials?: RegistryCredentials) => {
       serve(credentials);
       return reference.split('@')[1];
     },
     async pullImage(name: string, credentials?: RegistryCredentials) {
       serve(credentials);
-      await node.engine.loadImages(Readable.from([await archiveOf(savedImage(registry.layer, name))]));
+      await own.engine.loadImages(Readable.from([await archiveOf(savedImage(registry.layer, name))]));
     },
   });
-});
+  return own;
+}
+
 beforeEach(() => {
   node.engine.names.clear();
   registry = { layer: base, isPrivate: false, users: [] };
@@ -172,4 +182,27 @@ test('the layers are sent if the tag of the base image has moved since the build
     sendsBase: true,
     errors: [expect.stringContaining('because its registry gives a other layers')],
   });
+});
+
+test("the target of a copy pulls the base image with the namespace's login, and without one gets it from the source", async () => {
+  registry.isPrivate = true;
+  const target = await joinNode('b');
+  const copied = async (hasSecret: boolean): Promise<readonly boolean[]> => {
+    const namespace = await newNamespace();
+    const post = (path: string, body: object) => client.json({ method: 'POST', path, body });
+    const stringData = { '.dockerconfigjson': JSON.stringify({ auths: { 'registry.test': { auth } } }) };
+    const secret = { metadata: { name: 'login' }, type: 'kubernetes.io/dockerconfigjson', stringData };
+    if (hasSecret) await post(`/api/v1/namespaces/${namespace}/secrets`, secret);
+    await deploy(namespace, { hasLogin: true });
+    const image = `berth.local/${namespace}/web:${count}`;
+    using exports = vi.spyOn(target.engine, 'saveImage');
+    const workload = { ...deployment('web', 0, { image }), metadata: { name: 'web', namespace } };
+    await post(`/apis/apps/v1/namespaces/${namespace}/deployments`, workload);
+    await eventually(() => expect(target.engine.names.get(image)).toBe(node.engine.names.get(image)));
+    expect((await target.engine.inspectImage(image))?.layers?.[0]).toBe(digestOf(base));
+    return exports.mock.calls.map(([id]) => id === target.engine.names.get(reference));
+  };
+  // The target reads its own base image only if the copy lacks the layer.
+  expect(await copied(true)).toEqual([true]);
+  expect(await copied(false)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, fail, ok } from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
@@ -10,6 +10,7 @@ import { storedExport } from '../../../packages/cli/src/image/partial-archive.ts
 import { DockerEngine } from '../../../packages/node-agent/src/engine/docker-engine.ts';
 import { confinedArchive } from '../../../packages/node-agent/src/image/image-archive.ts';
 import { findLayerBlobs, hasLayerChain, openBaseImage } from '../../../packages/node-agent/src/image/listed-images.ts';
+import { savedWithout } from '../../../packages/node-agent/src/image/upper-layers.ts';
 import { attempt, run } from './command.ts';
 import { writeTestImageFiles } from './test-image.ts';
 
@@ -85,6 +86,13 @@ export async function checkPartialLoads({ before, contentId, updates }: Versions
       ok(update.length < 50_000, `the partial archive has ${update.length} bytes`);
       await load(first, before);
       await load(second, update);
+      if (sources === reuse) {
+        // As for a copy between nodes.
+        const upper = await buffer(savedWithout(engine, (await engine.inspectImage(second)) ?? fail(), 1));
+        ok(upper.length < 100_000, `the partial copy has ${upper.length} bytes`);
+        await run('docker', [host, 'rmi', second]);
+        await load(second, upper);
+      }
       await run('docker', [host, 'rmi', first]);
       const copy = await buffer(await engine.saveImage(second));
       await run('docker', [host, 'rmi', second]);

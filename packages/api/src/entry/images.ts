@@ -10,6 +10,7 @@ export {
   isOnlyCopy,
 } from '../images/image-placement.ts';
 export {
+  type CopiedLayers,
   type ImageEntry,
   ImageReports,
   imageRecordKey,

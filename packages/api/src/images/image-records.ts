@@ -185,3 +185,11 @@ function isReportedImage(value: unknown): value is ReportedImage {
     [loadedAtMs, sizeBytes].every((each) => Number.isSafeInteger(each) && Number(each) >= 0)
   );
 }
+
+/** What the source of a copy tells the leader about the image. */
+export interface CopiedLayers {
+  /** As in `ListedImage`. */
+  readonly layers: readonly string[];
+  /** An image in a registry that has this number of the lowest layers. Its name has a digest. */
+  readonly base?: { readonly name: string; readonly layerCount: number } | undefined;
+}

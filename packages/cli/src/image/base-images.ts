@@ -1,5 +1,5 @@
 // Finds the image from a registry on which a build rests, so that a node can pull its layers.
-import { imageNamespace, imageOrigin, isSameRepository, runsOn } from '@berth/api';
+import { imageNamespace, imageOrigin, isSameRepository, runsOn, sharedLayers } from '@berth/api';
 import { type EngineApi, EngineRefusal } from './engine-api.ts';
 import type { FinalStage } from './final-stage.ts';
 import type { LocalImage } from './local-images.ts';
@@ -19,12 +19,6 @@ interface Inspection {
   readonly RepoDigests?: readonly string[] | null;
   readonly RepoTags?: readonly string[] | null;
   readonly RootFS?: { readonly Layers?: readonly string[] | null };
-}
-
-/** The length of the chain with which both lists of layers begin. */
-export function sharedLayers(own: readonly string[], other: readonly string[] = []): number {
-  const different = own.findIndex((layer, index) => layer !== other[index]);
-  return different === -1 ? own.length : different;
 }
 
 /** The layers of an image that the node has pulled decide in the end, so a wrong result only costs time. */

@@ -1,10 +1,10 @@
 import { addAbortSignal, pipeline, Readable, Transform } from 'node:stream';
-import { type ImageNode, type ListedImage, runsOn } from '@berth/api';
+import { type ImageNode, type ListedImage, runsOn, sharedLayers } from '@berth/api';
 import { inParallel } from '@berth/client';
 import type { World } from '@berth/world';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { type BaseImage, sharedLayers } from './base-images.ts';
+import type { BaseImage } from './base-images.ts';
 import type { PartialArchive } from './layer-files.ts';
 import type { LayerSource } from './layer-source.ts';
 import { type LocalImage, savedImage } from './local-images.ts';

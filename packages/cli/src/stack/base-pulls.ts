@@ -1,7 +1,7 @@
-import { deepEqual, type ImageInspection, type ImageNode, type Secret } from '@berth/api';
+import { deepEqual, type ImageInspection, type ImageNode, type Secret, sharedLayers } from '@berth/api';
 import { ApiFailure } from '@berth/api/basics';
 import { accountPullSecrets, type DeployingProgram, registryAuth } from '@berth/stack';
-import { type BaseImages, sharedLayers } from '../image/base-images.ts';
+import type { BaseImages } from '../image/base-images.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import type { StackContext } from './stack-context.ts';
 

@@ -4,7 +4,8 @@ import { type ObjectCache, objectKey } from '@berth/registry';
 import { failureText, RetryLoop } from '@berth/world';
 import type { Logger } from 'pino';
 import type { NodeReports } from '../sections/node-reports.ts';
-import { type ImageAgents, type ReadImageBackup, transferImage, withArchive } from './agent-images.ts';
+import { askAboutImage, type ImageAgents, type ReadImageBackup, withArchive } from './agent-images.ts';
+import { omittableLayers } from './omittable-layers.ts';
 import { type RecordStore, writeImageRecord } from './record-writes.ts';
 
 type ImageCopierOptions = ImageAgents &
@@ -143,8 +144,13 @@ export class ImageCopier implements AsyncDisposable {
     const options = this.#options;
     const { metadata, spec } = image;
     try {
-      await withArchive(options, image, signal, options.readBackup, (archive, own) =>
-        transferImage(options, node, spec, own, archive),
+      await withArchive(
+        options,
+        image,
+        signal,
+        options.readBackup,
+        (body, own, omitted) => askAboutImage(options, node, spec, own, { action: 'copy', body, omitted }),
+        (source, own) => omittableLayers(options, spec, { source, target: node }, own),
       );
     } catch (error) {
       if (signal.aborted) return;

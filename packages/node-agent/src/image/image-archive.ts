@@ -30,6 +30,8 @@ interface Destination {
     | undefined;
 }
 
+export type LayerSources = Pick<Destination, 'findBlobs' | 'hasChain' | 'openBase'>;
+
 interface Blob {
   /** Its name in the archive that the engine gets. */
   readonly path: string;

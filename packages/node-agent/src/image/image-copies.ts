@@ -1,15 +1,15 @@
 import { addAbortSignal, type Readable } from 'node:stream';
 import { hasDigest, isSameRepository, ownerTagPrefix } from '@berth/api';
-import type { Engine } from '../engine/engine.ts';
+import type { Engine, ImageRecord } from '../engine/engine.ts';
 import type { VolumeSpace } from '../volume/space/volume-space.ts';
-import { ArchiveError, confinedArchive } from './image-archive.ts';
+import { ArchiveError, confinedArchive, type LayerSources } from './image-archive.ts';
 import { findImageFor, type ImageOwner } from './image-ownership.ts';
 import type { RecordedImages } from './recorded-images.ts';
+import { savedWithout } from './upper-layers.ts';
 
 export interface ImageCopyOptions {
   readonly engine: Pick<Engine, 'inspectImage' | 'loadImages' | 'removeImage' | 'saveImage' | 'tagImage'>;
   readonly architecture: string;
-  readonly hasContainerdStore?: boolean;
   readonly recorded: Pick<RecordedImages, 'entryOf' | 'refresh' | 'trackLoad'>;
   /** The owner of the free space where the engine stores images. */
   readonly space: Pick<VolumeSpace, 'write'>;
@@ -20,29 +20,38 @@ interface ImageCopy {
   readonly contentId: string;
   readonly sizeBytes: number;
   readonly owner: ImageOwner;
+  /** The number of the lowest layers that the archive lacks. */
+  readonly omitted?: number;
 }
 
-export async function sendCopy({ engine }: ImageCopyOptions, { contentId, name, owner }: ImageCopy): Promise<Readable> {
+export async function copiedImage(
+  { engine }: ImageCopyOptions,
+  { contentId, name, owner }: ImageCopy,
+): Promise<ImageRecord> {
   const image = await findImageFor(engine, name, owner);
   if (image?.contentId !== contentId) throw new ArchiveError('the source no longer has the image');
-  return await engine.saveImage(image.id);
+  return image;
+}
+
+export async function sendCopy(options: ImageCopyOptions, copy: ImageCopy): Promise<Readable> {
+  const image = await copiedImage(options, copy);
+  return copy.omitted ? savedWithout(options.engine, image, copy.omitted) : await options.engine.saveImage(image.id);
 }
 
 /** Stores the image with only an owner tag, and gives it its name once the engine has confirmed the recorded ID. */
 export async function receiveCopy(
-  { architecture, engine, hasContainerdStore, recorded, space }: ImageCopyOptions,
+  { architecture, engine, recorded, space }: ImageCopyOptions,
   { contentId, name, owner, sizeBytes }: ImageCopy,
   upload: AsyncIterable<Buffer>,
   signal: AbortSignal,
+  sources: LayerSources = {},
 ): Promise<void> {
   const tag = `${ownerTagPrefix(owner.namespace, owner.uid)}-${contentId.slice(0, 12)}`;
   const before = await engine.inspectImage(name);
-  // A copy is whole, but a later load can use its blobs.
-  const findBlobs = hasContainerdStore ? async () => undefined : undefined;
   // The engine keeps the archive until it has unpacked the layers.
   await space.write({ title: 'the image', bytes: 2 * sizeBytes, signal }, (grant) =>
     storeArchive(
-      addAbortSignal(grant.signal, confinedArchive(upload, { architecture, findBlobs, name: tag })),
+      addAbortSignal(grant.signal, confinedArchive(upload, { architecture, name: tag, ...sources })),
       (archive) => engine.loadImages(archive),
     ),
   );

@@ -6,12 +6,13 @@ import { declaredDataDirectory } from '@berth/api/databases';
 import type { Engine } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { ImageAllowance } from './image-allowance.ts';
-import { ArchiveError, bounded, confinedArchive } from './image-archive.ts';
-import { type ImageCopyOptions, receiveCopy, sendCopy, storeArchive } from './image-copies.ts';
+import { ArchiveError, bounded, confinedArchive, type LayerSources } from './image-archive.ts';
+import { copiedImage, type ImageCopyOptions, receiveCopy, sendCopy, storeArchive } from './image-copies.ts';
 import { findImageFor, type ImageOwner, markOwner } from './image-ownership.ts';
 import type { ProvidedImage } from './image-provider.ts';
 import { findLayerBlobs, hasLayerChain, listedImages, nameKnownImage, openBaseImage } from './listed-images.ts';
 import type { ProvenBases } from './proven-bases.ts';
+import { copiedLayers } from './upper-layers.ts';
 
 export interface ImageEndpointsOptions extends ImageCopyOptions {
   readonly engine: ImageCopyOptions['engine'] & Pick<Engine, 'importImage' | 'listImages'>;
@@ -19,6 +20,7 @@ export interface ImageEndpointsOptions extends ImageCopyOptions {
   readonly bases: ProvenBases;
   /** The engine loads an archive that lacks the files of layers which it has. The containerd image store does not. */
   readonly reusesLayers?: boolean;
+  readonly hasContainerdStore?: boolean;
   /** A deploy has asked for this image of a namespace, and is about to use it. */
   readonly onInspected?: (imageId: string) => void;
   /** The namespace is undefined for the images of an administrator. */
@@ -49,7 +51,8 @@ const pulls: readonly ImageInspection['pull'][] = ['always', 'base', 'missing', 
  * - With `content=partial`, a loaded archive has one image, and may lack layers of a listed one or of a proven base.
  * - With `content=known`, the body is the content ID of a listed image, which gets the name.
  * - POST to `…/files` gives the versions of project files.
- * - `…/copy` is for the leader. GET reads a recorded image, and POST stores one.
+ * - `…/copy` is for the leader. GET reads a recorded image, and POST stores one. It lacks `omitted` layers,
+ *   which the leader chooses from `…/layers`.
  */
 export async function serveImages(
   options: ImageEndpointsOptions,
@@ -123,13 +126,22 @@ async function handleNamespaceImages(
   action: string,
 ): Promise<Reply> {
   const owner = { namespace, uid: call.query.get('uid') ?? undefined };
-  const { contentId = '', name = '', sizeBytes } = Object.fromEntries(call.query);
-  const copy = { name, contentId, sizeBytes: Number(sizeBytes), owner };
+  const { contentId = '', name = '', omitted = 0, sizeBytes } = Object.fromEntries(call.query);
+  const copy = { name, contentId, sizeBytes: Number(sizeBytes), owner, omitted: Number(omitted) };
   switch (`${call.method} ${action}`) {
+    case 'GET layers':
+      return [200, await copiedLayers(options.engine, await copiedImage(options, copy))];
     case 'GET copy':
       return [200, await sendCopy(options, copy)];
     case 'POST copy': {
-      const receive = (upload: AsyncIterable<Buffer>) => receiveCopy(options, copy, upload, call.signal);
+      const receive = (upload: AsyncIterable<Buffer>, count?: (bytes: number) => void) =>
+        receiveCopy(
+          options,
+          copy,
+          upload,
+          call.signal,
+          layerSources(options, owner, { isPartial: copy.omitted > 0, count }),
+        );
       await (imageNamespace(name) === undefined
         ? receive(call.upload)
         : options.allowance.load(namespace, call.upload, receive));
@@ -164,30 +176,43 @@ async function handleNamespaceImages(
 }
 
 async function load(
-  { architecture, bases, engine, hasContainerdStore, onInspected, reusesLayers }: ImageEndpointsOptions,
+  options: ImageEndpointsOptions,
   { query, upload }: Call,
   owner: ImageOwner,
   count: (bytes: number) => void,
 ): Promise<void> {
+  const { architecture, engine } = options;
   const name = query.get('name') ?? '';
   const content = query.get('content') ?? 'image';
   if (!isNamespaceImage(owner.namespace, name))
     throw new BadRequest(`name: must be berth.local/${owner.namespace}/NAME:TAG, got ${JSON.stringify(name)}`);
   if (content !== 'image' && content !== 'partial' && content !== 'known' && content !== 'files')
     throw new BadRequest(`content: must be image, partial, known or files, got ${JSON.stringify(content)}`);
-  const sender = { ...owner, bases: () => bases.of(owner) };
-  const openBase =
-    content === 'partial' ? (layers: readonly unknown[]) => openBaseImage(engine, sender, layers, count) : undefined;
-  const hasChain = openBase && reusesLayers ? hasLayerChain.bind(undefined, engine, sender) : undefined;
-  const findBlobs = hasContainerdStore
-    ? async (layers: readonly unknown[]) => openBase && (await findLayerBlobs(engine, sender, layers, onInspected))
-    : undefined;
-  const destination = { architecture, findBlobs, hasChain, name, openBase };
+  const destination = {
+    architecture,
+    name,
+    ...layerSources(options, owner, { isPartial: content === 'partial', count }),
+  };
   if (content === 'known') await nameKnownImage(engine, owner, upload, name);
   else if (content === 'files')
     await storeArchive(Readable.from(bounded(upload)), (archive) => engine.importImage(archive, name, filesImage));
   else await storeArchive(confinedArchive(upload, destination), (archive) => engine.loadImages(archive));
   await markOwner(engine, name, owner);
+}
+
+/** Where a namespace's archive gets the layers that it lacks. The containerd store also records a whole one's blobs. */
+export function layerSources(
+  { bases, engine, hasContainerdStore, onInspected, reusesLayers }: ImageEndpointsOptions,
+  owner: ImageOwner,
+  { count, isPartial }: { readonly isPartial: boolean; readonly count?: ((bytes: number) => void) | undefined },
+): LayerSources {
+  if (!isPartial) return hasContainerdStore ? { findBlobs: async () => undefined } : {};
+  const sender = { ...owner, bases: () => bases.of(owner) };
+  return {
+    openBase: (layers) => openBaseImage(engine, sender, layers, count),
+    hasChain: reusesLayers ? (layers) => hasLayerChain(engine, sender, layers) : undefined,
+    findBlobs: hasContainerdStore ? (layers) => findLayerBlobs(engine, sender, layers, onInspected) : undefined,
+  };
 }
 
 /** An image that only carries files, to seed a volume. */

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { archiveOf, digestOf, ImageStore, savedImage } from '../../../../test/support/node-agent/image-store.ts';
 import { ImageCleaner } from '../../src/image/image-cleaner.ts';
 import { type ImageCopyOptions, receiveCopy, sendCopy } from '../../src/image/image-copies.ts';
+import { layerSources } from '../../src/image/image-endpoints.ts';
 import { EngineImageProvider } from '../../src/image/image-provider.ts';
 import { ImageUse } from '../../src/image/image-use.ts';
 import { RecordedImages } from '../../src/image/recorded-images.ts';
@@ -162,7 +163,14 @@ test("containerd's image store gets a copy as an OCI layout", async () => {
   const node = { ...nodeWith({ contentId }), hasContainerdStore: true };
   const upload = Readable.from([await archiveOf(savedImage('right', name))]);
   // This engine lists the files of a layout, but cannot load it.
-  await receiveCopy(node, { name, contentId, sizeBytes: 1, owner }, upload, new AbortController().signal).catch(String);
+  const sources = layerSources(node as never, owner, { isPartial: false });
+  await receiveCopy(
+    node,
+    { name, contentId, sizeBytes: 1, owner },
+    upload,
+    new AbortController().signal,
+    sources,
+  ).catch(String);
   expect(node.engine.files).toContain('index.json');
 });
 

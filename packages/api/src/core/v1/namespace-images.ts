@@ -126,6 +126,12 @@ export interface ListedImage {
   readonly sizeBytes: number;
 }
 
+/** The length of the chain with which both lists of layers begin. */
+export function sharedLayers(own: readonly string[], other: readonly string[] = []): number {
+  const different = own.findIndex((layer, index) => layer !== other[index]);
+  return different === -1 ? own.length : different;
+}
+
 /** The body of a request to `nodeimages/inspect`. */
 export interface ImageInspection {
   readonly name: string;
