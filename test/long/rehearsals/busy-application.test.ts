@@ -9,7 +9,7 @@ import { afterAll, expect, test } from 'vitest';
 import { suiteWithCluster } from '../../system/support/cluster-suite.ts';
 import { attempt, root } from '../../system/support/command.ts';
 import { buildProgramsImage, programsImage as image, removeProgramsImage } from './shop-images.ts';
-import { script, shopFile } from './shop-releases.ts';
+import { databaseService, script } from './shop-releases.ts';
 
 const directory = await mkdtemp(join(tmpdir(), 'berth-busy-'));
 const cluster = suiteWithCluster(async (each) => {
@@ -34,10 +34,9 @@ interface Release {
 }
 
 async function stack(command: string, { entryPoint = '', migration = ':' }: Release) {
-  const { db } = (shopFile({}, { host: '', port: 0 }) as { services: { db: object } }).services;
   const common = { image, environment: { PGHOST: 'db', PGUSER: 'postgres' }, volumes: ['files:/files'] };
   const services = {
-    db,
+    db: databaseService(),
     migrate: { ...common, command: script(migration), depends_on: { db: { condition: 'service_healthy' } } },
     worker: {
       ...{ ...common, command: script(`${entryPoint}\n${work}`), restart: 'always' },

@@ -29,13 +29,18 @@ export const script = (text: string): readonly string[] => [
 const serving = (text: string): readonly string[] => script(`${text} &\nwait $!`);
 const check = (test: string) => ({ test: ['CMD-SHELL', test], interval: '1s', start_period: '60s' });
 
-const postgres = (before = ''): readonly string[] => [
+const postgres = (before = '', options = ''): readonly string[] => [
   'sh',
   '-ec',
   `[ -e $$PGDATA ] || { initdb -A trust --no-sync >/dev/null; echo 'host all all all trust' >>$$PGDATA/pg_hba.conf; }
   ${before}
-  exec postgres -c listen_addresses='*' -c jit=off -k /tmp`,
+  exec postgres -c listen_addresses='*' -c jit=off -k /tmp ${options}`,
 ];
+
+export const databaseService = (options = ''): object => ({
+  ...{ image, command: postgres('', options), user: '999', restart: 'always', environment: { PGHOST: '/tmp' } },
+  ...{ volumes: ['data:/var/lib/postgresql'], healthcheck: check('pg_isready'), stop_signal: 'SIGINT' },
+});
 
 const mariadb = [
   'sh',
@@ -79,10 +84,7 @@ export function shopFile(change: Change, mail: { readonly host: string; readonly
   const database = { PGHOST: 'db', PGUSER: 'postgres' };
   const migrated = { migrate: { condition: 'service_completed_successfully' } };
   const services: Readonly<Record<string, object>> = {
-    db: {
-      ...{ image, command: postgres(), user: '999', restart: 'always', environment: { PGHOST: '/tmp' } },
-      ...{ volumes: ['data:/var/lib/postgresql'], healthcheck: check('pg_isready'), stop_signal: 'SIGINT' },
-    },
+    db: databaseService(),
     blog: {
       ...{ image, command: mariadb, restart: 'always', volumes: ['posts:/var/lib/mysql'] },
       healthcheck: check('mariadb -ublog -psecret -h127.0.0.1 --skip-ssl -e "do 1"'),
