@@ -121,5 +121,5 @@ async function writeRequests(server: Shell, requests: number, directory: string)
   await server(`systemctl disable --now berth-agent.service
 rm -rf ../requests/checkpoint.json /var/lib/berth/agent/requests; mv ../requests /var/lib/berth/agent
 systemctl restart berth-agent.service
-timeout 120 sh -c 'until berth stack requests shop --tail 1 | grep shop.example.com && berth stack ps shop; do sleep 1; done'`);
+timeout 120 sh -c 'until berth stack requests shop --host shop.example.com --tail 1 | grep shop && berth stack ps shop; do sleep 1; done'`);
 }
