@@ -105,6 +105,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       ],
     },
     {
+      name: 'changed ranges of a moved file',
+      code: { 'node-agent/src/volume/file-system/changed-ranges.ts': {} },
+      tests: ['node-agent/test/volume/changed-ranges.test.ts'],
+    },
+    {
       name: 'reattachment of deleted volumes',
       code: { 'control-plane/src/volume-copy/reattachment-rules.ts': {} },
       tests: ['control-plane/test/guards/reattachment.test.ts'],

@@ -1,6 +1,6 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import type { Pod } from '@berth/api';
@@ -121,6 +121,9 @@ export function bundleChecks(home: string): void {
       '/dev/null',
       '0',
     ]);
+    const ranges = join(packages, 'node-agent/lib/volume/file-system/range-program.js');
+    writeFileSync(join(directory.path, 'large'), '');
+    await run(process.execPath, [ranges, 'pack', directory.path, directory.path, directory.path]);
     const connect = join(packages, 'node-agent/lib/policy/connect-program.js');
     expect(await run(process.execPath, [connect, 'TCP', '127.0.0.1', String(await freePort())])).toBe('refused');
   });

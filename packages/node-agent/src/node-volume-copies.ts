@@ -52,6 +52,8 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
     ...host,
     disk: storage.disk,
     captures: work.captures,
+    space: storage.space,
+    removeTree: (path) => storage.access.run('remove', path),
     timers,
     signal: closing.signal,
   });
@@ -62,6 +64,7 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
     quota: new DirectoryQuota(host.commands),
     space: storage.space,
     connect: (request, signal) => connectToSource(options, request, signal),
+    clock: world.clock,
     timers,
     log,
   });
@@ -186,10 +189,14 @@ function createFence({ log, session, work }: VolumeCopiesOptions): VolumeFence {
 /** Tries the server of the session first. Any of them can reach the volume's node. */
 async function connectToSource(
   { identity, servers, session }: VolumeCopiesOptions,
-  { capture, isPaused, taskId, volume }: SourceRequest,
+  { basis, capture, isPaused, taskId, volume }: SourceRequest,
   signal: AbortSignal,
 ): Promise<ChannelEnd> {
-  const query = new URLSearchParams({ ...(isPaused && { pause: 'true' }), ...(capture && { capture }) });
+  const query = new URLSearchParams({
+    ...(isPaused && { pause: 'true' }),
+    ...(capture && { capture }),
+    ...(basis && { basis }),
+  });
   const path = `/berth/v1/volume-copies/${encodeURIComponent(volume)}/${encodeURIComponent(taskId)}?${query}`;
   let first: unknown;
   const isCurrent = ({ gatewayAddress }: KnownServer): number => Number(gatewayAddress === session.healthyAddress);

@@ -1,53 +1,27 @@
-import { join } from 'node:path';
-import { temporaryDirectory } from '@berth/testing';
-import { EngineNode, engine, machine } from '../../../packages/node-agent/test/support/engine-node.ts';
-import { machineFreezer, testCaptures } from '../../support/node-agent/capture-fixture.ts';
-import { mountLoopDisk } from '../../support/node-agent/loop-disk.ts';
+import { parseArgs } from 'node:util';
+import { measureChanges } from './changes.ts';
+import { measurePauses } from './pauses.ts';
 
-// Measures how long a capture pauses a container that writes to a volume with 1 GiB in 16 files, and 1,000 small files.
-// Needs root, Docker, busybox, rsync, mkfs.ext4 and mkfs.xfs.
+//   --part pauses     the pause of a capture on XFS and ext4
+//   --part snapshot   a snapshot of many files after 100 have changed, and the two clones of a rehearsal
+//   --part backup     the next backup after 1 % of the data has changed, beside plain restic
+//   --part move       the time for which a move stops MariaDB, with a second volume of many files
+//
+// The last three need root, restic, rsync, inotifywait, mkfs.xfs and MariaDB, and three times `--gigabytes` of space.
 
-const rounds = 5;
-const fill = `mkdir "$0"; cd "$0"
-for i in $(seq 16); do head -c 64M /dev/urandom >large-$i; done
-for i in $(seq 1000); do echo $i >small-$i; done; sync -f .`;
+const { values } = parseArgs({
+  options: {
+    part: { type: 'string', multiple: true, default: ['pauses', 'snapshot', 'backup', 'move'] },
+    gigabytes: { type: 'string', default: '2' },
+    files: { type: 'string', default: '100000' },
+    rounds: { type: 'string', default: '3' },
+  },
+});
+const sizes = { gigabytes: Number(values.gigabytes), files: Number(values.files), rounds: Number(values.rounds) };
+if (!Object.values(sizes).every((value) => value > 0)) throw new Error('expected positive sizes and rounds');
 
 const interruption = new AbortController();
 for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => interruption.abort(new Error(`stopped by ${name}`)));
+const { signal } = interruption;
 
-await using node = await EngineNode.open();
-node.server.synced();
-for (const type of ['xfs', 'ext4'] as const) {
-  await using directory = await temporaryDirectory('capture-bench');
-  using _disk = await mountLoopDisk(join(directory.path, 'volumes'), type, 3_072);
-  machine('sh', '-ec', fill, join(directory.path, 'volumes/data'));
-  for (const busyFiles of [1, 16]) await measure(type, directory.path, busyFiles);
-}
-
-async function measure(type: string, dataDir: string, busyFiles: number): Promise<void> {
-  const name = `${type}-${busyFiles}`;
-  const write = `dd if=/dev/urandom of=/data/large-$((i % ${busyFiles} + 1)) bs=8k count=1 seek=$((i * 37 % 8192)) conv=notrunc`;
-  const command = ['sh', '-c', `i=0; while :; do i=$((i + 1)); ${write} 2>/dev/null; sleep 0.02; done`];
-  const volumes = [{ name: 'data', hostPath: { path: join(dataDir, 'volumes/data') } }];
-  const pod = await node.run(
-    node.pod(name, { command, volumeMounts: [{ name: 'data', mountPath: '/data' }] }, { volumes }),
-  );
-  await using _pod = { [Symbol.asyncDispose]: () => node.delete(pod) };
-  await using captures = testCaptures(
-    dataDir,
-    () => [{ pod, containers: new Map([['web', node.containerId(name)]]) }],
-    { engine, freezer: machineFreezer() },
-  );
-  const { signal } = interruption;
-  const pausesMs: number[] = [];
-  for (let round = 0; round < rounds; round += 1) {
-    signal.throwIfAborted();
-    await using capture = await captures.take({ directories: ['data'], pauseSeconds: 60, signal });
-    if (!capture.consistency.isConsistent) throw new Error(capture.consistency.reason);
-    pausesMs.push(Math.round(capture.pausedMs));
-  }
-  pausesMs.sort((a, b) => a - b);
-  process.stdout.write(
-    `${type}, writes to ${busyFiles} of 16 files: median pause ${pausesMs[rounds >> 1]} ms, longest ${pausesMs.at(-1)} ms\n`,
-  );
-}
+for (const part of values.part) await (part === 'pauses' ? measurePauses(signal) : measureChanges(part, sizes, signal));

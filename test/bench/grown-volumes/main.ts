@@ -53,6 +53,7 @@ const node = {
 const print = (line: string) => process.stdout.write(`${line}, load ${loadavg()[0]?.toFixed(1)}\n`);
 const freeBytes = (): number => statfsSync(directories.persistent).bavail * statfsSync(directories.persistent).bsize;
 
+await using opened = new AsyncDisposableStack();
 const keepBusy = () => realWorld.timers.sleep(Number(values['busy-seconds']) * 1_000, signal);
 
 /** Real captures that pause the service. `seen` describes the last one. */
@@ -66,7 +67,7 @@ function capturesOf(service: Service) {
     seen.acknowledged = service.acknowledged();
     return stateOf(id);
   };
-  const captures = testCaptures(dataDir, () => [pod], { engine, freezer }, node);
+  const captures = opened.use(testCaptures(dataDir, () => [pod], { engine, freezer }, node));
   async function take(request: CaptureRequest) {
     const capture = await captures.take(request);
     seen.pausedMs = capture.pausedMs;

@@ -236,6 +236,7 @@ export const agentEndpoints: EndpointGroup = {
         task,
         pause: { description: '`true` pauses the pods of the volume, if the task allows it.' },
         capture: { description: 'Reads a capture: `more` if the node will read it again, and otherwise `last`.' },
+        basis: { description: 'The step of a move: `begin`, `verify`, `changes` or `confirm`.' },
       },
       status: 101,
       failures: { 403: 'The node has no current task to copy this volume.' },

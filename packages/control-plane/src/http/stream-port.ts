@@ -40,6 +40,7 @@ export interface VolumeStream {
   readonly kind: 'volume';
   readonly directory: string;
   readonly isFinal: boolean;
+  readonly basisStep: string;
   readonly pauseSeconds: number;
   readonly capture:
     | {

@@ -26,7 +26,7 @@ export interface VolumeCopyRouteOptions {
 
 interface Route {
   Params: { readonly volume: string; readonly task: string };
-  Querystring: { readonly pause?: string; readonly capture?: string };
+  Querystring: { readonly pause?: string; readonly capture?: string; readonly basis?: string };
 }
 
 /**
@@ -62,6 +62,7 @@ export function volumeCopyRoute(
       kind: 'volume',
       directory: source.directory,
       isFinal: task.mode === 'final',
+      basisStep: task.mode === 'standby' ? '' : String(request.query.basis ?? ''),
       pauseSeconds,
       capture: captureOf(task, request.query.capture),
     } as const;

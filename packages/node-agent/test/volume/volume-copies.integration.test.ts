@@ -3,138 +3,21 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { duplexPair } from 'node:stream';
 import type { CopyTask } from '@berth/api';
 import { type TemporaryDirectory, temporaryDirectory } from '@berth/testing';
-import { type ChannelEnd, ChannelSocket, channel } from '@berth/wire';
-import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { testCaptures, testFreezer, testSpace } from '../../../../test/support/node-agent/capture-fixture.ts';
 import { mountSmallXfs } from '../../../../test/support/node-agent/small-xfs.ts';
-import { HostCommands } from '../../src/host/host-commands.ts';
-import type { Log } from '../../src/logging/log.ts';
-import { statusBytes } from '../../src/tunnel/log-source.ts';
-import { CopyReceiver, type SourceRequest } from '../../src/volume/copy/copy-receiver.ts';
-import { CopySender } from '../../src/volume/copy/copy-sender.ts';
+import { fingerprint, shell, TwoNodes } from '../../../../test/support/node-agent/two-nodes.ts';
+import { fullCheckMs } from '../../src/volume/capture/prepared-trees.ts';
 import { volumeInventory } from '../../src/volume/copy/volume-inventory.ts';
 import { removeTree } from '../../src/volume/files/remove-tree.ts';
-import type { VolumeAccess } from '../../src/volume/files/volume-operations.ts';
-import { PodDirectories } from '../../src/volume/pod-directories.ts';
 import { updateRecord } from '../../src/volume/records/directory-records.ts';
-import { VolumeDisk } from '../../src/volume/volume-disk.ts';
-
-const { timers } = realWorld;
-const log = { debug() {}, info() {}, warn() {}, error() {} } as unknown as Log;
 
 let scratch: TemporaryDirectory;
 beforeEach(async () => {
   scratch = await temporaryDirectory('volume-copies');
 });
 afterEach(() => scratch[Symbol.asyncDispose]());
-
-function shell(directory: string, script: string): string {
-  return execFileSync('sh', ['-ec', script], { cwd: directory, encoding: 'latin1' });
-}
-
-/** Everything that a copy has to keep. tar records hard links, owners, modes, times, attributes and content. */
-function fingerprint(directory: string): string {
-  const format = "--format=posix --pax-option='exthdr.name=header,delete=atime,delete=ctime'";
-  return shell(
-    directory,
-    `tar --create --sort=name --numeric-owner --xattrs --xattrs-include='*' ${format} . | sha256sum`,
-  );
-}
-
-/** The volume `data` on one node, and its copy `copy` on another, connected as a server connects them. */
-class TwoNodes {
-  readonly root = scratch.path;
-  readonly source = this.#node('source');
-  readonly target = this.#node('target');
-  readonly data = this.source.directories.persistentVolume('data');
-  readonly copy = this.target.directories.persistentVolume('copy');
-  readonly commands = new HostCommands(undefined);
-  readonly pauses: string[] = [];
-  readonly captures = testCaptures(
-    join(this.root, 'source'),
-    () => [
-      {
-        pod: { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'db' }, spec: { containers: [] } },
-        containers: new Map([['db', 'db']]),
-      },
-    ],
-    { freezer: testFreezer((id, state) => this.pauses.push(`${id} ${state}`)) },
-  );
-  sender = this.newSender();
-  /** A server of an earlier release forwards no request for a capture. */
-  isOldServer = false;
-  /** Called before each pass. */
-  onConnect: (request: SourceRequest, peer: ChannelEnd) => void = () => undefined;
-  #tasks = 0;
-
-  constructor() {
-    mkdirSync(this.data);
-  }
-
-  #node(name: string) {
-    const directories = new PodDirectories({ root: '', dataDir: join(this.root, name), runtimeDir: '/run/test' });
-    mkdirSync(directories.persistent, { recursive: true });
-    return {
-      directories,
-      disk: new VolumeDisk(directories, timers),
-      space: testSpace(join(this.root, name)),
-      timers,
-      log,
-    };
-  }
-
-  newSender(): CopySender {
-    const { captures, commands } = this;
-    return new CopySender({ ...this.source, captures, commands, signal: new AbortController().signal });
-  }
-
-  receiver(task?: Partial<CopyTask>): CopyReceiver {
-    const { commands, sender } = this;
-    const connect = async (request: SourceRequest): Promise<ChannelEnd> => {
-      const [near, far] = duplexPair();
-      near.once('close', () => far.destroy());
-      const [receiving, sending] = [new ChannelSocket(near), new ChannelSocket(far)];
-      const pauseSeconds = request.isPaused ? (task?.pauseSeconds ?? 0) : 0;
-      const { directories = [], id: refreshId = '' } = task?.refresh ?? {};
-      const wanted = { refreshId, directories: [...directories], pauseSeconds: 60, isLast: request.capture === 'last' };
-      const capture = request.capture === undefined || this.isOldServer ? undefined : wanted;
-      this.onConnect(request, sending);
-      sender
-        .serve(sending, { capture, directory: request.volume, isFinal: task?.mode === 'final', pauseSeconds })
-        .catch((error: unknown) => {
-          void sending.send(channel.status, statusBytes(error));
-        });
-      const status = JSON.parse(String((await receiving.messages.next()).value?.bytes));
-      if (status.status !== 'Success') throw new Error(status.message);
-      return receiving;
-    };
-    const access = { run: (_operation: string, path: string) => removeTree(path) } as unknown as VolumeAccess;
-    return new CopyReceiver({ ...this.target, commands, access, quota: { limit: async () => undefined }, connect });
-  }
-
-  run(
-    task: Partial<CopyTask>,
-    {
-      id = `task-${++this.#tasks}`,
-      signal = new AbortController().signal,
-      progress = (_: { bytes: number }) => {},
-    } = {},
-  ) {
-    const whole = {
-      kind: 'copy',
-      volume: 'data',
-      directory: 'copy',
-      sizeBytes: 2 ** 30,
-      mode: 'first',
-      ...task,
-    } as const;
-    return this.receiver(task).copy(whole, { id, signal, progress });
-  }
-}
 
 function refreshOf(...directories: readonly string[]): Partial<CopyTask> {
   return { mode: 'standby', pauseSeconds: 60, refresh: { id: 'refresh', directories } };
@@ -143,7 +26,7 @@ function refreshOf(...directories: readonly string[]): Partial<CopyTask> {
 // Mounts and owners need root.
 describe('copying a volume with rsync', () => {
   test('a move makes an equal copy, also of files with unusual names, and reports progress', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     shell(
       nodes.data,
       `mkdir -p a/b empty; head -c 300000 /dev/urandom >a/b/file; truncate -s 64M sparse; echo end >>sparse
@@ -158,7 +41,7 @@ describe('copying a volume with rsync', () => {
 
   test('a move from ext4 to XFS keeps ACLs', async () => {
     using _xfs = mountSmallXfs(join(scratch.path, 'target'));
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     shell(nodes.data, 'touch file; setfacl -m u:123:rw file');
     await nodes.run({ mode: 'first' });
     await nodes.run({ mode: 'final' });
@@ -166,7 +49,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('the final copy finds a change that keeps size and time, a deletion, and a hard link that was broken', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     shell(
       nodes.data,
       'echo old >hidden; touch -d 2020-01-01 hidden; echo 1 >gone; echo 1 >one; ln one two; ln one three',
@@ -178,7 +61,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('symbolic links to other volumes are neither read nor written through', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     const others = [nodes.source, nodes.target].map(({ directories }) => directories.persistentVolume('other'));
     for (const other of others) shell(nodes.root, `mkdir ${other}; echo secret >${other}/file`);
     shell(nodes.data, `ln -s ../other relative; ln -s ${others[1]} absolute; ln -s ../other/file file`);
@@ -194,7 +77,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('an interrupted copy fails, is listed as incomplete, and is completed by the next task', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     shell(nodes.data, 'head -c 8000000 /dev/urandom >large');
     nodes.onConnect = (_request, peer) => {
       const send = peer.send.bind(peer);
@@ -217,7 +100,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('a restarted agent does not repeat a finished task, whose directory may be the complete standby by now', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     await nodes.run({ mode: 'standby' }, { id: 'same' });
     writeFileSync(join(nodes.data, 'later'), '');
     expect(await nodes.run({ mode: 'standby' }, { id: 'same' })).toEqual({ isConsistent: true });
@@ -225,7 +108,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('a standby of files that keep changing is consistent only if the containers may be paused', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     nodes.isOldServer = true;
     let writes = 0;
     nodes.onConnect = () => writeFileSync(join(nodes.data, `file-${++writes}`), '');
@@ -236,7 +119,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('the volumes of a refresh come from one pause, and their capture is removed afterwards', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     const { persistent } = nodes.source.directories;
     let writes = 0;
     nodes.onConnect = () => shell(persistent, `mkdir -p wal; echo ${++writes} | tee data/n >wal/n`);
@@ -250,7 +133,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('a later capture has another ID, and brings a recent write that has changed neither size nor time', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     shell(nodes.data, 'echo old >mapped');
     const first = await nodes.run(refreshOf('data'));
     nodes.sender = nodes.newSender();
@@ -261,7 +144,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('an inconsistent capture is reported with its reason, also through an old server', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     const consistency = { isConsistent: false, reason: 'the pause was too short' } as const;
     const result = { method: 'Staging', takenAtMs: 0, pausedMs: 0, consistency } as const;
     nodes.captures.take = async () => ({ ...result, pathOf: () => nodes.data, async [Symbol.asyncDispose]() {} });
@@ -275,7 +158,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('rsync before 3.3 writes holes only into new files, because it would keep the old end of a file', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     nodes.commands.runOnHost = async () => 'rsync  version 3.2.7  protocol version 32';
     const start = nodes.commands.startOnHost.bind(nodes.commands);
     nodes.commands.startOnHost = (program, args) => {
@@ -290,8 +173,8 @@ describe('copying a volume with rsync', () => {
     expect(statSync(join(nodes.copy, 'sparse')).blocks).toBeLessThan(1024);
   });
 
-  test('a copy of an earlier release is compared by checksum once', async () => {
-    const nodes = new TwoNodes();
+  test('a copy of an earlier release is compared by checksum at once, and every copy after a week', async () => {
+    const nodes = new TwoNodes(scratch.path);
     const refreshDamaged = async () => {
       shell(nodes.copy, `echo wrong >file; touch -r ${nodes.data}/file file`);
       await nodes.run({ mode: 'standby' });
@@ -300,10 +183,12 @@ describe('copying a volume with rsync', () => {
     shell(nodes.data, `echo right >file; mkdir ${nodes.copy}`);
     shell(nodes.target.directories.persistent, 'mkdir .copies; printf "complete old true" >.copies/copy');
     expect([await refreshDamaged(), await refreshDamaged()]).toEqual(['right\n', 'wrong\n']);
+    nodes.skippedMs = fullCheckMs;
+    expect([await refreshDamaged(), await refreshDamaged()]).toEqual(['right\n', 'wrong\n']);
   });
 
   test('rsync runs at low priority, and is the first choice of the OOM killer', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     const start = nodes.commands.startOnHost.bind(nodes.commands);
     mkdirSync(join(nodes.root, 'bin'));
     const script = '#!/bin/sh\necho "nice $(nice), score $(cat /proc/self/oom_score_adj)" >&2; exit 1';
@@ -314,7 +199,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('a directory that pods have used is neither overwritten nor removed as a copy', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     const context = { id: 'removal', signal: new AbortController().signal, progress() {} };
     await nodes.run({ mode: 'first' });
     await updateRecord(nodes.target.directories, 'copy', () => ({ state: 'used', generation: 1 }));
@@ -326,7 +211,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('a copy that the stored state does not know is neither overwritten nor removed', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     const context = { id: 'removal', signal: new AbortController().signal, progress() {} };
     await nodes.run({ mode: 'standby' });
     await expect(nodes.run({ mode: 'standby', knownMs: -1 })).rejects.toThrow('newer than the stored state');
@@ -335,7 +220,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('a missing source directory fails the task and does not empty the copy', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     writeFileSync(join(nodes.data, 'file'), '');
     await nodes.run({ mode: 'first' });
     await removeTree(nodes.data);
@@ -344,7 +229,7 @@ describe('copying a volume with rsync', () => {
   });
 
   test('without rsync, the error names the package', async () => {
-    const nodes = new TwoNodes();
+    const nodes = new TwoNodes(scratch.path);
     const start = nodes.commands.startOnHost.bind(nodes.commands);
     shell(nodes.root, 'mkdir bin; for program in unshare sh; do ln -s "$(command -v $program)" bin; done');
     nodes.commands.startOnHost = (program, args) => start('env', [`PATH=${nodes.root}/bin`, program, ...args]);
@@ -353,7 +238,7 @@ describe('copying a volume with rsync', () => {
 });
 
 test('a copy that does not fit leaves space on the disk, is removed, and is not made again', async () => {
-  const nodes = new TwoNodes();
+  const nodes = new TwoNodes(scratch.path);
   const { persistent } = nodes.target.directories;
   shell(persistent, 'mount -t tmpfs -o size=16m tmpfs "$PWD"');
   using _disk = { [Symbol.dispose]: () => void execFileSync('umount', ['--lazy', persistent]) };
@@ -365,7 +250,7 @@ test('a copy that does not fit leaves space on the disk, is removed, and is not 
 });
 
 test('a volume that has outgrown its claim is copied', async () => {
-  const nodes = new TwoNodes();
+  const nodes = new TwoNodes(scratch.path);
   shell(nodes.data, 'head -c 3M /dev/urandom >rows; ln rows link; truncate -s 16M sparse');
   await nodes.run({ sizeBytes: 2 ** 20 });
   expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
@@ -373,7 +258,7 @@ test('a volume that has outgrown its claim is copied', async () => {
 
 test.each(['XFS', 'ext4'])('on %s, the second directory of a standby copy leaves the first as it is', async (type) => {
   using _xfs = type === 'XFS' ? mountSmallXfs(join(scratch.path, 'target')) : undefined;
-  const nodes = new TwoNodes();
+  const nodes = new TwoNodes(scratch.path);
   shell(nodes.data, 'head -c 8M /dev/urandom >table; echo old >mapped; echo x >gone; ln table link');
   await nodes.run(refreshOf('data'));
   const first = fingerprint(nodes.copy);

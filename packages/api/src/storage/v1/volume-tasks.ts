@@ -36,8 +36,8 @@ export interface CopyTask extends KnownCopies {
   readonly volume: string;
   readonly directory: string;
   /**
-   * - `first`: one pass while pods run.
-   * - `final`: no pod runs, and all checksums are compared.
+   * - `first`: copies and compares all files while pods run.
+   * - `final`: no pod runs, and everything that has changed since `first` is compared.
    * - `standby`: reads a capture if a pause is allowed. Otherwise passes are repeated a few times until no file changes.
    */
   readonly mode: 'first' | 'final' | 'standby';

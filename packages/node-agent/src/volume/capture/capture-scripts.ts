@@ -223,16 +223,16 @@ single=
 ${rememberList}
 `;
 
-const replaceStale = `${withoutLinks}${list}
-[ $complete = 1 ]
-${update}`;
+const listAll = `${list}[ $complete = 1 ]`;
+
+const replaceStale = `${withoutLinks}${listAll}${update}`;
 
 /**
  * Updates a prepared tree and prints 0, or fails. `.prepared` says that `.cloned` and `.copied-settled` describe
  * the present clone. A vanished entry is left to the next list, which shows the change.
  */
 const fromPrepared = `
-rm .prepared${withoutLinks}if [ "$mode" = paused ]; then ${list} [ $complete = 1 ]; fi
+rm .prepared${withoutLinks}if [ "$mode" = paused ]; then ${listAll}; fi
 exec 2>.errors
 ${update}
 if grep -qv -e 'No such file or directory' -e '^rsync error: some files' .errors; then exit 1; fi
@@ -319,12 +319,12 @@ export type ScriptName =
   | ('scan' | 'stage' | 'probe' | 'clone' | 'remember' | 'sync')
   | ('hasManyFiles' | 'watch' | 'cloneEarly' | 'index' | 'openFiles')
   | ('catchUp' | 'replaceListed' | 'replaceStale' | 'missed')
-  | ('fromPrepared' | 'markPrepared' | 'trim' | 'inherit');
+  | ('fromPrepared' | 'markPrepared' | 'trim' | 'inherit' | 'listAll');
 
 const scripts: Readonly<Record<ScriptName, string>> = {
   ...{ scan, stage, probe, clone, remember: `rm -f .prepared; ${rememberList}`, sync: 'sync -f "$source"' },
   ...{ hasManyFiles, watch, cloneEarly, index, openFiles, catchUp, replaceListed, replaceStale, missed },
-  ...{ fromPrepared, markPrepared, trim, inherit },
+  ...{ fromPrepared, markPrepared, trim, inherit, listAll },
 };
 
 /** The script is the first process of a PID namespace. It exits with all others when the agent's descriptor 3 closes. */

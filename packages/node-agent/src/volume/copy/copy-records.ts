@@ -42,9 +42,9 @@ export function recordFinished(
   directories: PodDirectories,
   directory: string,
   taskId: string,
-  result: CopyResult,
+  { checkedMs, result }: Pick<FinishedCopy, 'checkedMs' | 'result'>,
 ): Promise<void> {
-  const text = `complete ${taskId} ${result.isConsistent} ${JSON.stringify(result)}`;
+  const text = `complete ${taskId} ${result.isConsistent} ${JSON.stringify({ ...result, checkedMs })}`;
   return withRecord(directories, directory, async (record) => {
     if (record?.state !== 'incomplete')
       throw new Error(`the directory ${directory} was removed or used during the copy`);
@@ -55,6 +55,8 @@ export function recordFinished(
 export interface FinishedCopy {
   readonly taskId: string;
   readonly result: CopyResult;
+  /** When the content of all files was last sent or compared, by this node's clock. */
+  readonly checkedMs?: number | undefined;
   /** False if an earlier release wrote the copy, whose rsync options could damage it. */
   readonly isTrusted: boolean;
 }
@@ -65,7 +67,8 @@ export async function finishedCopy(directories: PodDirectories, directory: strin
     (await readText(recordPath(directories, '.copies', directory)))?.split(' ') ?? [];
   if (taskId === undefined) return undefined;
   try {
-    return { taskId, result: JSON.parse(json.join(' ')) as CopyResult, isTrusted: true };
+    const { checkedMs, ...result } = JSON.parse(json.join(' ')) as CopyResult & Pick<FinishedCopy, 'checkedMs'>;
+    return { taskId, result, checkedMs, isTrusted: true };
   } catch {
     return { taskId, result: { isConsistent: isConsistent === 'true' }, isTrusted: false };
   }

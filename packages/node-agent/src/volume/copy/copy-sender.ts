@@ -1,13 +1,12 @@
 import { type agentV1, type ChannelEnd, channel } from '@berth/wire';
-import type { Timers } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
 import type { VolumeCaptures } from '../capture/volume-captures.ts';
 import { listNames, makeDirectory } from '../files/agent-files.ts';
-import type { PodDirectories } from '../pod-directories.ts';
 import { updateRecord } from '../records/directory-records.ts';
 import { movedRecord } from '../records/directory-rules.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
 import { checkedPath, copyRecordsPath, podsMounting } from './copy-records.ts';
+import { MoveBases, type MoveBasesOptions } from './move-bases.ts';
 import { describeCapture, RefreshCaptures } from './refresh-captures.ts';
 import { flush, sendVolume } from './rsync.ts';
 
@@ -16,24 +15,22 @@ const unmountTimeoutMs = 120_000;
 const unmountPollMs = 200;
 const success = Buffer.from(JSON.stringify({ metadata: {}, status: 'Success' }));
 
-export interface CopySenderOptions {
-  readonly commands: Pick<HostCommands, 'readMountTable' | 'startOnHost'>;
-  readonly directories: PodDirectories;
+export interface CopySenderOptions extends MoveBasesOptions {
+  readonly commands: Pick<HostCommands, 'readMountTable' | 'startMonitor' | 'startOnHost'>;
   readonly disk: Pick<VolumeDisk, 'require'>;
   readonly captures: Pick<VolumeCaptures, 'take'>;
-  readonly timers: Timers;
-  /** Aborted when the agent stops. */
-  readonly signal: AbortSignal;
 }
 
 /** Sends this node's volumes to the nodes that a server has connected to it. */
 export class CopySender {
   readonly #options: CopySenderOptions;
   readonly #refreshes: RefreshCaptures;
+  readonly #bases: MoveBases;
 
   constructor(options: CopySenderOptions) {
     this.#options = options;
     this.#refreshes = new RefreshCaptures(options);
+    this.#bases = new MoveBases(options);
   }
 
   /** Follows the protocol of `OpenTunnel`. If it rejects, the caller sends the error as the status. */
@@ -48,8 +45,13 @@ export class CopySender {
     await makeDirectory(directories.own(copyRecordsPath(directories)));
     void peer.send(channel.status, success);
     await using stack = new AsyncDisposableStack();
-    const source = await this.#open(peer, request, stack);
-    await sendVolume({ commands, path: source, mountPoint: copyRecordsPath(directories) }, peer, signal);
+    let [source, ended] = [await this.#open(peer, request, stack), signal];
+    if (request.basisStep !== '') {
+      const basis = stack.use(await this.#bases.open(request.directory, request.basisStep));
+      await peer.send(channel.errorOutput, Buffer.from(basis.id));
+      [source, ended] = [basis.path, AbortSignal.any([signal, basis.signal])];
+    }
+    await sendVolume({ commands, path: source, mountPoint: copyRecordsPath(directories) }, peer, ended);
     void peer.send(channel.status, success);
     peer.end();
   }

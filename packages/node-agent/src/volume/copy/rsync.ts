@@ -25,8 +25,9 @@ import {
  */
 const confinement = `
 set -eu
-role=$1 data=$2 root=$3 since=$4
-shift 4
+role=$1 data=$2 root=$3 since=$4 list=$5
+shift 5
+[ -z "$list" ] || exec <"$list"
 ${requireRsync}
 # The agent's priority and its protection from the OOM killer are not meant for rsync.
 { echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null || true
@@ -51,15 +52,17 @@ nice -n $((10 - $(nice))) chroot . /tools/rsync "$@"
 `;
 
 const receiverArguments = [
-  ...[...remoteRsyncArguments, '--delete', '--inplace'],
+  ...[...remoteRsyncArguments, '--inplace'],
   ...['--info=progress2', '--no-human-readable', '--out-format=change %i', '--blocking-io', '--rsh=/tools/sh /connect'],
 ];
 
 /** With the whole file list first, the percentage is right. Without it, both nodes compute checksums at once. */
 const passArguments: Readonly<Record<PassOptions['kind'], readonly string[]>> = {
-  create: ['--no-inc-recursive', '--ignore-existing', '--whole-file'],
-  update: ['--no-inc-recursive'],
-  verify: ['--checksum'],
+  create: ['--delete', '--no-inc-recursive', '--ignore-existing', '--whole-file'],
+  update: ['--delete', '--no-inc-recursive'],
+  resize: ['--delete', '--size-only'],
+  verify: ['--delete', '--checksum'],
+  'verify-listed': ['--checksum', '--from0', '--files-from=-'],
 };
 
 /** The exit codes for files that could not be read, and that disappeared, during the transfer. */
@@ -80,8 +83,10 @@ export interface RsyncPlace {
 }
 
 export interface PassOptions {
-  /** `create` leaves existing files as they are, `update` compares sizes and times, and `verify` compares checksums. */
-  readonly kind: 'create' | 'update' | 'verify';
+  /** `create` leaves existing files as they are, `update` compares sizes and times, `resize` only sizes, and `verify` checksums. */
+  readonly kind: 'create' | 'update' | 'resize' | 'verify' | 'verify-listed';
+  /** For `verify-listed`: the file on the host that has the paths, each followed by a zero byte. */
+  readonly list?: string | undefined;
   /** The first pass of a task. */
   readonly isFirst: boolean;
   /** Files of the copy with a later modification time are compared by content. In seconds since the epoch. */
@@ -97,6 +102,8 @@ export interface PassOptions {
 export interface PassResult {
   /** The number of files that differed. */
   readonly changes: number;
+  /** False if a file has vanished or could not be read. */
+  readonly isComplete: boolean;
   /** Why some files were not copied. */
   readonly failure: string | undefined;
   /** What the sender said about its capture, as JSON. Undefined if it used none. */
@@ -156,12 +163,7 @@ export async function receiveVolume(
   options: PassOptions,
 ): Promise<PassResult> {
   const args = [...receiverArguments, ...passArguments[options.kind], ...(options.isSparse ? ['--sparse'] : [])];
-  const child = start(
-    place,
-    options.isFirst ? 'first' : 'later',
-    [...args, 'source::volume/', '/data/'],
-    options.recheckSince,
-  );
+  const child = start(place, options.isFirst ? 'first' : 'later', [...args, 'source::volume/', '/data/'], options);
   const connection = child.stdio[3] as Duplex;
   child.once('exit', () => connection.destroy());
   const stalled = new AbortController();
@@ -190,6 +192,7 @@ export async function receiveVolume(
   if (code !== 0 && code !== partialTransfer && code !== vanishedFiles) throw peerError ?? new Error(errors);
   return {
     changes: (await changes) + Number(code !== 0),
+    isComplete: code === 0,
     failure: code === partialTransfer ? errors : undefined,
     description,
   };
@@ -199,7 +202,7 @@ function start(
   { commands, mountPoint, path }: RsyncPlace,
   role: string,
   args: readonly string[],
-  recheckSince?: number,
+  { list = '', recheckSince }: Partial<Pick<PassOptions, 'list' | 'recheckSince'>> = {},
 ): ChildProcess {
   const namespaces = ['--mount', '--propagation', 'slave', '--net', '--pid', '--fork', '--kill-child'];
   const child = commands.startOnHost('unshare', [
@@ -212,6 +215,7 @@ function start(
     path,
     mountPoint,
     String(recheckSince ?? ''),
+    list,
     ...args,
   ]);
   for (const stream of child.stdio) stream?.on('error', () => undefined);

@@ -91,7 +91,7 @@ export class VolumeSpace {
   readonly #running = new Set<RunningWork>();
   readonly #stopped = new Map<string | undefined, StoppedWork>();
   #reclaimable: () => Promise<readonly Reclaimable[]> = async () => [];
-  #dropCaches: () => Promise<void> = async () => undefined;
+  readonly #caches: (() => Promise<void>)[] = [];
   #reclaimsAfterMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: VolumeSpaceOptions) {
@@ -109,7 +109,7 @@ export class VolumeSpace {
 
   /** `drop` removes what only saves time. It runs whenever space is short, before anything else is removed. */
   dropWhenShort(drop: () => Promise<void>): void {
-    this.#dropCaches = drop;
+    this.#caches.push(drop);
   }
 
   /** For this time, nothing is removed because pods have reached the reserve. Stopping a copy frees the space instead. */
@@ -254,6 +254,10 @@ export class VolumeSpace {
       for (const directory of directories) if (await isShort()) await directory.remove();
     };
     return this.#reclaiming.run('', reclaim).catch((error) => this.#warn(error));
+  }
+
+  async #dropCaches(): Promise<void> {
+    for (const drop of this.#caches) await drop().catch((error) => this.#warn(error));
   }
 
   #availableBytes(disk: DiskSpace): number {

@@ -825,7 +825,17 @@ export interface VolumeRequest {
    * Serves the volume from a capture. Before any data, the agent describes it on channel 2, as JSON with the fields
    * `captureId`, `isConsistent`, `inconsistency` and `isLive`.
    */
-  capture?: VolumeCapture | undefined;
+  capture?:
+    | VolumeCapture
+    | undefined;
+  /**
+   * Uses the state of the volume that a move compares while the pods run. Before any data, the agent sends the ID of
+   * that basis on channel 2. If it has none, it fails. An agent that does not know this field sends no ID.
+   * - `begin` records a new basis and serves it, and `verify` serves it again.
+   * - `changes` serves a directory that describes what has changed since. It needs `is_final`.
+   * - `confirm` serves the volume, and fails if a file has changed since `changes`.
+   */
+  basisStep: string;
 }
 
 /** The first request of a refresh takes the capture, and the others share it. */
@@ -6337,7 +6347,7 @@ export const ConnectRequest: MessageFns<ConnectRequest> = {
 };
 
 function createBaseVolumeRequest(): VolumeRequest {
-  return { directory: "", isFinal: false, pauseSeconds: 0, capture: undefined };
+  return { directory: "", isFinal: false, pauseSeconds: 0, capture: undefined, basisStep: "" };
 }
 
 export const VolumeRequest: MessageFns<VolumeRequest> = {
@@ -6353,6 +6363,9 @@ export const VolumeRequest: MessageFns<VolumeRequest> = {
     }
     if (message.capture !== undefined) {
       VolumeCapture.encode(message.capture, writer.uint32(34).fork()).join();
+    }
+    if (message.basisStep !== "") {
+      writer.uint32(42).string(message.basisStep);
     }
     return writer;
   },
@@ -6400,6 +6413,14 @@ export const VolumeRequest: MessageFns<VolumeRequest> = {
             }
 
             message.capture = VolumeCapture.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.basisStep = reader.string();
             continue;
           }
         }
