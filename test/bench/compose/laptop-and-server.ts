@@ -98,6 +98,8 @@ async function connect(shells: Shells, directory: string, address: string): Prom
     `HostKey ${hostKey}`,
     `AuthorizedKeysFile ${key}.pub`,
     'StrictModes no',
+    // Compose opens a session for each service.
+    'MaxSessions 200',
   ];
   writeFileSync(
     config,
