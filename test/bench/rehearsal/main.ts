@@ -79,7 +79,8 @@ await timed(
     until psql -qc "create table large$part as select id, repeat('x', 1900) from generate_series(1, 490000) id"; do sleep 2; done
   done
   for first in $(seq 1 1000 ${values.files}); do
-    mkdir /uploads/$first; head -c 4096000 /dev/urandom | split -a 3 -b 4096 - /uploads/$first/
+    mkdir /uploads/$first
+    for number in $(seq 1000); do printf '%s %4000s' $first $number >/uploads/$first/$number; done
   done
   psql -qc checkpoint; sync`,
 );
