@@ -20,6 +20,8 @@ export interface BenchedStack extends AsyncDisposable {
   /** They begin in the project. `$COMPOSE` is Compose for it, and on the server `$DATA` is its volume. */
   readonly shells: Readonly<Record<Place, Shell>>;
   readonly serverAddress: string;
+  /** Needs `withNode`. Until then, all volumes are on the server. */
+  addNode(): Promise<void>;
 }
 
 interface Setting {
@@ -70,15 +72,15 @@ export async function openStack({ program, signal, size, withCompose, withNode }
   if (withCompose) await shells.laptop('$COMPOSE up -d --wait');
   await writeData(shells.server, size);
   await writeRequests(shells.server, size.requests, directory);
-  if (withNode) {
+  const addNode = async (): Promise<void> => {
     await shells.server(`berth token create --role agent >../agent.token`);
     await shells.server(`echo ${nodeAddress} machine-3 >>/etc/hosts`);
     await shells.node(`${registryCommand(directory)}
 mkdir ~/copy; printf '%s\\n' [copy] path=$HOME/copy 'read only=no' uid=0 gid=0 >~/rsyncd.conf
 rsync --daemon --address ${nodeAddress} --config ~/rsyncd.conf </dev/null >/dev/null 2>&1
 berth agent install --zone second --server https://${serverAddress}:6443 --token-file ../agent.token`);
-  }
-  return Object.assign(parts.move(), { shells, serverAddress });
+  };
+  return Object.assign(parts.move(), { shells, serverAddress, addNode });
 }
 
 async function deployReleases(server: Shell, releases: number, directory: string): Promise<void> {

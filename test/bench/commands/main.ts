@@ -106,8 +106,10 @@ for (const [name, size] of sizes) {
   progress(`${name}: prepared in ${((performance.now() - startMs) / 1_000).toFixed(0)} s`);
   if (only.test('page'))
     await record(name, "the stack's page", '', async () => [median(await pageSeconds(stack, rounds))]);
-  for (const step of chosen.flatMap(({ steps }) => steps))
-    await record(name, titleOf(step), step.peer?.[0] ?? '', () => measure(stack, step));
+  for (const part of chosen) {
+    if (part.name === 'nodes') await stack.addNode();
+    for (const step of part.steps) await record(name, titleOf(step), step.peer?.[0] ?? '', () => measure(stack, step));
+  }
 }
 
 const head = ['command', 'peer', ...sizes.keys().flatMap((name) => [`${name}: Berth`, 'peer', 'ratio'])];
