@@ -200,4 +200,12 @@ export const accessGuards: readonly GuardGroup[] = [
     },
     tests: ['controllers/test/feature-uses.test.ts', 'api/test/feature-table.test.ts', 'upgrade/test/planner.test.ts'],
   },
+  {
+    name: 'layers of a base image',
+    code: {
+      'node-agent/src/image/proven-bases.ts': {},
+      'node-agent/src/image/private-images.ts': { only: ['isGuarded'] },
+    },
+    tests: ['node-agent/test/image/proven-bases.test.ts'],
+  },
 ];
