@@ -1,5 +1,8 @@
 /** The mutants that change no behaviour: by file, the name that `npm run test:mutants` prints, and the reason. */
 export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'node-agent/src/image/listed-images.ts': {
+    "holdersFor: sender === 'administrator' -> false": 'An administrator has no bases.',
+  },
   'stack/src/releases/safe-reverts.ts': {
     "revertObstacles: service.workload.kind !== 'CronJob' -> true": 'Narrows the type.',
   },

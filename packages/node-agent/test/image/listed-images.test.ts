@@ -110,3 +110,11 @@ test('a content ID gives a new name only to that image of the sender', async () 
   await name(team, contentId.slice(0, 10), contentId.slice(10));
   expect(engine.names.get('new')).toBe(id);
 });
+
+test('a namespace gets the layers of a base image that the registry has served to it', async () => {
+  const engine = await engineWith('registry.example/base:1');
+  const base = (await engine.inspectImage('registry.example/base:1')) ?? expect.unreachable();
+  const sender = { ...team, bases: async () => [base] };
+  expect(await hasLayerChain(engine, sender, [layer])).toBe(true);
+  expect(await hasLayerChain(engine, sender, [digestOf('other')])).toBe(false);
+});

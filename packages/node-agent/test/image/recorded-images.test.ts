@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import type { ImageEntry, ReportedImage } from '@berth/api/images';
 import { FakeWorld, temporaryDirectory } from '@berth/testing';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { archiveOf, digestOf, ImageStore, savedImage } from '../../../../test/support/node-agent/image-store.ts';
 import { ImageCleaner } from '../../src/image/image-cleaner.ts';
 import { type ImageCopyOptions, receiveCopy, sendCopy } from '../../src/image/image-copies.ts';
@@ -219,4 +220,15 @@ test.each([
 ])('an image with the names %j has expired with its release: %s', (names, isExpired) => {
   expect(nodeWith({ contentId: 'old', isExpired: true }).recorded.isExpired({ names })).toBe(isExpired);
   expect(nodeWith({ contentId: 'old' }).recorded.isExpired({ names })).toBe(false);
+});
+
+test('a copy is the export of the engine, unless it omits layers', async () => {
+  const node = { ...nodeWith(undefined), engine: new ImageStore() };
+  const archive = await archiveOf(savedImage('lowest layer', name));
+  await node.engine.loadImages(Readable.from([archive]));
+  const copy = { name, owner, sizeBytes: 1, contentId: (await node.engine.inspectImage(name))?.contentId ?? '' };
+  using exports = vi.spyOn(node.engine, 'saveImage');
+  expect(await sendCopy(node, copy)).toBe(await exports.mock.results[0]?.value);
+  const partial = await text(await sendCopy(node, { ...copy, omitted: 1 }));
+  expect([partial.includes('lowest layer'), partial.includes('manifest.json')]).toEqual([false, true]);
 });
