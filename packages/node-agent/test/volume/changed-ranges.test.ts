@@ -42,8 +42,21 @@ test.each<readonly [string, number, readonly Row[], readonly (readonly number[])
   ],
   ['a hole that is filled', 15, [head, [8, 4, 108, ''], tail], [[8, 12]]],
   ['space that is only allocated', 32, [head, [8, 4, 300, 'unwritten'], tail], [[15, 16]]],
-  ['a block that is not shared', 15, [[0, 8, 100, ''], tail], [[0, 8]]],
+  ['a block that is not shared', 15, [[0, 8, 100, 'last'], tail], [[0, 8]]],
   ['an unknown flag', 15, [[0, 8, 100, 'encoded,shared'], tail], [[0, 8]]],
+  [
+    'a second change of two extents',
+    15,
+    [
+      [4, 4, 104, 'shared'],
+      [8, 4, 300, ''],
+      [12, 4, 400, ''],
+    ],
+    [
+      [0, 4],
+      [8, 15],
+    ],
+  ],
   ['a shorter file', 4, [head], []],
   ['a hole at the end', 15, [head], [[12, 15]]],
 ])('the changed ranges with %s', (_title, size, rows, expected) => {

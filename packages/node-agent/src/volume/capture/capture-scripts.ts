@@ -30,7 +30,9 @@ const list = String.raw`
 complete=1
 find "$source/" -xdev ${shapeTo('.shape')} \( -type d -o -links 1 -o -fprintf .links '%i/%P\0' \) \
   -fprintf .all ${entry} ! -newerct "$recent" -fprintf .settled ${entry} || complete=0
-for list in .all .settled; do sort -z -S 32M -T . -o $list $list; done
+sort -z -S 32M -T . -o .all .all &
+sort -z -S 32M -T . -o .settled .settled
+wait $!
 touch .copied-all .copied-settled
 comm -z -23 .all .copied-settled >.stale
 `;
@@ -117,11 +119,12 @@ for list in .caught-up .listed; do : >$list; done
 `;
 
 /** Lists the volume's files by inode in `.inodes`, and prints the directories without a watch. */
-const index = `${listClone}
+const index = `(${listClone}) &
 by_inode() { sed -z -n "$1" .copied-all | cut -z -d ' ' -f 3,5- | sed -z 's| |/|' | sort -z -S 32M -T .; }
 by_inode '/^d/!p' >.inodes
 for list in .looked-up .caught-up-inodes .replaced; do : >$list; done
 by_inode '/^d/p' | comm -z -23 - .watched | cut -z -d / -f 2-
+wait $!
 `;
 
 /**
@@ -302,8 +305,9 @@ sed -z '/^d/d' "../../$lists/.clone-entries" | sort -z -S 32M -T . >.copied-sett
 
 /** Prints 1 if a file has last changed before the pause, and was cloned neither early nor in the pause since. */
 const missed = String.raw`
-find "$source/" -xdev ! -type d ! -newercm .paused -printf '%i %C@\n' 2>/dev/null | sort -u -S 32M -T . >.old
+find "$source/" -xdev ! -type d ! -newercm .paused -printf '%i %C@\n' 2>/dev/null | sort -u -S 32M -T . >.old &
 { cut -z -d ' ' -f 3,4 .copied-all | tr '\0' '\n'; cut -d ' ' -f 2,3 .replaced; } | sort -u -S 32M -T . >.known
+wait $!
 comm -23 .old .known >.missed
 if [ -s .missed ]; then echo 1; else echo 0; fi
 `;
@@ -319,12 +323,12 @@ export type ScriptName =
   | ('scan' | 'stage' | 'probe' | 'clone' | 'remember' | 'sync')
   | ('hasManyFiles' | 'watch' | 'cloneEarly' | 'index' | 'openFiles')
   | ('catchUp' | 'replaceListed' | 'replaceStale' | 'missed')
-  | ('fromPrepared' | 'markPrepared' | 'trim' | 'inherit' | 'listAll');
+  | ('fromPrepared' | 'markPrepared' | 'trim' | 'inherit' | 'list' | 'listAll');
 
 const scripts: Readonly<Record<ScriptName, string>> = {
   ...{ scan, stage, probe, clone, remember: `rm -f .prepared; ${rememberList}`, sync: 'sync -f "$source"' },
   ...{ hasManyFiles, watch, cloneEarly, index, openFiles, catchUp, replaceListed, replaceStale, missed },
-  ...{ fromPrepared, markPrepared, trim, inherit, listAll },
+  ...{ fromPrepared, markPrepared, trim, inherit, list, listAll },
 };
 
 /** The script is the first process of a PID namespace. It exits with all others when the agent's descriptor 3 closes. */

@@ -48,7 +48,7 @@ export class EarlyClone implements AsyncDisposable {
   async create(step: Step): Promise<void> {
     for (let attempt = 0; attempt < watchAttemptsMax && !this.lacksWatcher; attempt += 1)
       if (await this.#watch(step.signal)) break;
-    await this.#run('scan', step);
+    await this.#run('list', step);
     await cloneVolume(this.#run, 'cloneEarly', step);
     await this.#run('index', step, { onRecord: (unwatched) => this.#paths.addEntry(unwatched) });
   }

@@ -158,13 +158,15 @@ export class PreparedTrees {
     await this.#replenish(place);
   }
 
-  /** Resolves once the first missing tree is being prepared. The next one follows it. */
+  /** Resolves once a tree is being prepared. The missing ones follow it one at a time, unless it fails. */
   async #replenish(place: CopyPlace): Promise<void> {
     const identity = await this.#identityOf(place.source);
     const trees = this.#treesOf(place.name, 'copy');
     if (identity === undefined || trees.length >= this.#sparesOf(place) || this.#options.signal.aborted) return;
-    const tree = this.#newTree(place, 'copy', identity);
-    const prepared = this.#prepare(tree, ['scan', 'cloneEarly', 'trim']);
+    const busy = trees.find(({ work }) => work !== undefined);
+    const prepared =
+      busy?.work?.then(() => busy.work === undefined) ??
+      this.#prepare(this.#newTree(place, 'copy', identity), ['list', 'cloneEarly', 'trim']);
     void this.#track(prepared.then((hasWorked) => (hasWorked ? this.#replenish(place) : undefined)));
   }
 

@@ -89,7 +89,7 @@ export class MoveBases {
     const path = await this.#write(async (signal) => {
       const run = (script: ScriptName) => runScript(commands, script, place, { mode: 'background', signal });
       const [probe] = await Promise.allSettled([run('probe')]);
-      await run('scan');
+      await run('list');
       if (probe.status === 'rejected') return await run('remember').then(() => source);
       for (const script of ['cloneEarly', 'markPrepared'] as const) await run(script);
       return join(place.workDirectory, name);
