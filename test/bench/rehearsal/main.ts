@@ -33,7 +33,7 @@ await using parts = new AsyncDisposableStack();
 const file = join(parts.use(await temporaryDirectory('rehearsal-bench')).path, 'compose.yaml');
 const cluster = new Cluster();
 parts.defer(removeProgramsImage);
-parts.defer(() => cluster.down());
+parts.defer(async () => void (await cluster.dev('down')));
 await buildProgramsImage();
 await cluster.dev('up', '--dcs', '1', '--servers', '1', '--nodes', '1', '--port', '0', '--loop-file');
 
@@ -46,7 +46,7 @@ async function timed(...args: readonly string[]): Promise<void> {
       signal: stopped.signal,
     },
   });
-  const closed = once(child, 'close');
+  const closed = once(child, 'close').catch(() => []);
   for await (const line of createInterface({ input: child.stdout }))
     process.stdout.write(`${((performance.now() - beginMs) / 1_000).toFixed(1).padStart(6)} s  ${line}\n`);
   if ((await closed)[0] !== 0) throw new Error(`berth stack ${args[0]} has failed`);
