@@ -113,11 +113,12 @@ describe('the one-off services run once more without the application', () => {
   /** `left` gives the losses of the scripts and the others after a round on the baseline. */
   async function rehearse(
     left: (excusesScripts: boolean) => readonly [number, number],
-    more = {},
+    given: object | ((version: number) => object) = {},
     arrange?: (opened: CopiedShop) => unknown,
   ) {
     const opened = await openShop();
-    expect((await opened.run(shop(1, more), { yes: true })).code).toBe(0);
+    const more = typeof given === 'function' ? given : () => given;
+    expect((await opened.run(shop(1, more(1)), { yes: true })).code).toBe(0);
     const { copyObservers } = opened.cluster;
     const [{ readData }, steps] = [copyObservers, new Set<string>()];
     copyObservers.readData = async (request) => {
@@ -129,7 +130,7 @@ describe('the one-off services run once more without the application', () => {
       return joinedReports([await readData(request), { ...changed, losses }]);
     };
     arrange?.(opened);
-    return { ...(await opened.run(shop(2, more), { rehearse: 'only' })), steps: [...steps] };
+    return { ...(await opened.run(shop(2, more(2)), { rehearse: 'only' })), steps: [...steps] };
   }
 
   test('what they lose fails the release, whatever the application does', async () => {
@@ -143,14 +144,32 @@ describe('the one-off services run once more without the application', () => {
     expect(await rehearse(() => [0, 0])).toMatchObject({ code: 0 });
   });
 
-  test('they keep the unchanged servers of other images, but no worker', async () => {
-    const always = { restart: 'always' };
-    const more = {
-      store: { ...always, image: 'store:1', ports: ['127.0.0.1:9000:9000'] },
-      worker: { ...always, image: 'worker:1' },
-      admin: { ...always, image: 'app:2', ports: ['127.0.0.1:9001:9001'] },
-    };
-    expect((await rehearse(() => [0, 0], more)).steps[0]).toBe('scripts: db:1 on scripts.data, store:1');
+  const services = {
+    cache: { restart: 'always', image: 'redis:8' },
+    api: { restart: 'always', image: 'api:1', ports: ['127.0.0.1:9000:9000'] },
+  };
+
+  test('they keep every database, but no other service that they do not depend on', async () => {
+    expect((await rehearse(() => [0, 0], services)).steps[0]).toBe('scripts: db:1 on scripts.data, redis:8');
+  });
+
+  test.each([
+    [0, 6, 'migrate needs api, which changes orders of shop in db by itself'],
+    [1, 1, '1 deleted'],
+  ])('a dependency that leaves %i of their losses unexplained gives the exit code %i', async (left, code, text) => {
+    const migrate = (version: number) => ({ migrate: { image: `app:${version}`, depends_on: ['db', 'api'] } });
+    let opened: CopiedShop | undefined;
+    const hasApi = () =>
+      opened !== undefined && runningIn(opened, opened.copies()[0]?.metadata.name ?? '').includes('api:1');
+    const more = (version: number) => ({ ...services, ...migrate(version) });
+    const result = await rehearse(
+      () => [hasApi() ? left : 2, 0],
+      more,
+      (each) => {
+        opened = each;
+      },
+    );
+    expect(result).toMatchObject({ code, output: expect.stringContaining(text) });
   });
 
   test.each([

@@ -21,7 +21,7 @@ afterAll(() => Promise.all([rm(directory, { recursive: true, force: true }), rem
 const sql = (statements: string): string => `psql -qv ON_ERROR_STOP=1 -c "${statements}"`;
 
 const work = `while :; do
-  ${sql(`update counters set hits = hits + 1; update feeds set checked = now() where id = (select id from feeds order by random() limit 1);
+  ${sql(`update counters set hits = hits + 1; update feeds set checked = now(), token = md5(random()::text) where id = (select id from feeds order by random() limit 1);
     delete from jobs where id = (select min(id) from jobs)`)}
   { date; seq 100; } >/files/new; mv /files/new /files/store
   sleep 0.3
@@ -31,16 +31,27 @@ interface Release {
   readonly migration?: string;
   /** The worker does this before its work. */
   readonly entryPoint?: string;
+  /** The migration depends on the worker, instead of the reverse. */
+  readonly needsWorker?: boolean;
 }
 
-async function stack(command: string, { entryPoint = '', migration = ':' }: Release) {
+async function stack(command: string, { entryPoint = '', migration = ':', needsWorker = false }: Release) {
   const common = { image, environment: { PGHOST: 'db', PGUSER: 'postgres' }, volumes: ['files:/files'] };
   const services = {
     db: databaseService(),
-    migrate: { ...common, command: script(migration), depends_on: { db: { condition: 'service_healthy' } } },
+    migrate: {
+      ...common,
+      command: script(migration),
+      depends_on: {
+        db: { condition: 'service_healthy' },
+        ...(needsWorker && { worker: { condition: 'service_started' } }),
+      },
+    },
     worker: {
       ...{ ...common, command: script(`${entryPoint}\n${work}`), restart: 'always' },
-      depends_on: { migrate: { condition: 'service_completed_successfully' } },
+      depends_on: needsWorker
+        ? { db: { condition: 'service_healthy' } }
+        : { migrate: { condition: 'service_completed_successfully' } },
     },
   };
   const file = join(directory, 'compose.yaml');
@@ -56,7 +67,7 @@ async function stack(command: string, { entryPoint = '', migration = ':' }: Rele
 test('the application runs', async () => {
   const migration =
     sql(`create table counters (id serial primary key, hits int); insert into counters (hits) values (100000);
-    create table feeds (id int primary key, checked timestamptz); insert into feeds select n, now() from generate_series(1, 5000) n;
+    create table feeds (id int primary key, checked timestamptz, token text default 'none'); insert into feeds select n, now() from generate_series(1, 5000) n;
     create table jobs (id int primary key); insert into jobs select generate_series(1, 20000)`);
   expect(await stack('deploy', { migration })).toMatchObject({ code: 0 });
 });
@@ -74,6 +85,18 @@ test.each<readonly [string, Release, number, RegExp]>([
     { entryPoint: sql('update counters set hits = 0') },
     1,
     /✗ data +counters.hits/,
+  ],
+  [
+    'an entry point that multiplies a counter',
+    { entryPoint: sql('update counters set hits = hits * 100') },
+    1,
+    /✗ data +counters.hits/,
+  ],
+  [
+    'a migration that needs the worker',
+    { migration: sql('update counters set hits = hits + 1'), needsWorker: true },
+    6,
+    /cannot be told apart/,
   ],
   ['a reset sequence', { migration: sql('alter sequence counters_id_seq restart') }, 1, /sequence is set back/],
 ])('%s', async (_, release, code, says) => {

@@ -105,7 +105,7 @@ export async function moveStack(context: StackContext, { cancel = false, to }: S
   }
   terminal.line(`Moving ${volumes.map(({ from, name }) => `${name} (${from})`).join(', ')} to node ${to}.`);
   terminal.line(
-    `The services run during the copy. Then they stop once, while all files are read and compared. To stop the move, run ${commandOf(context, 'move', '--cancel')}.`,
+    `The services run during the copy. Then they stop once, while the last changes are copied and compared. To stop the move, run ${commandOf(context, 'move', '--cancel')}.`,
   );
   return (await carriedOut(plan)).isServing ? 0 : 1;
 }

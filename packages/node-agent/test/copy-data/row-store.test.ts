@@ -184,7 +184,9 @@ describe('a value that the serving release overwrites too', () => {
   test.each([
     ['100', '103', '101', true],
     ['100', '3', '101', false],
-    ['-1.5', '-2e+3', '-1.6', true],
+    ['100', '110', '101', true],
+    ['100', '111', '101', false],
+    ['-1.5', '-2e+0', '-1.6', true],
     ['2020-01-02', '2019-12-31', '2020-01-03', false],
     ['2020-01-02', '2020-02-01', '2020-01-03', true],
     ['running', 'done', 'failed', true],
@@ -210,6 +212,20 @@ describe('a value that the serving release overwrites too', () => {
     expect(await compare(before, after, one, rows('2', '1', '1', '2', '1', '1'))).toEqual(['t.a overwritten 1+2 of 6']);
   });
 
+  test('in another row explains a token of the same length, and no number that has moved much further', async () => {
+    const token = (letter: string, length = 16): string => letter.repeat(length);
+    const [before, after] = [
+      rows('a', 'b', 'c', 'd', 'e', 'f'),
+      rows(token('u'), token('v', 17), token('w', 15), 'd', 'e', 'f'),
+    ];
+    expect(await compare(before, after, rows('a', 'b', 'c', token('x'), token('y'), token('z', 15)))).toEqual([
+      't.a overwritten 2+1 of 6',
+    ]);
+    expect(await compare(rows('5', '5', '5', '5'), rows('4', '-500', '5', '5'), rows('5', '5', '3', '2'))).toEqual([
+      't.a overwritten 1+1 of 4',
+    ]);
+  });
+
   test('in another row explains a text only if both of its values are the same', async () => {
     const [before, after] = [
       rows('new', 'new', 'void', 'new', 'new', 'new'),
@@ -229,7 +245,7 @@ describe('a value that the serving release overwrites too', () => {
     using first = open();
     const renamed = (...values: readonly string[]): Tables => ({ u: rows(...values)['t'] ?? [] });
     await load(first, 'before', rows('1', '1', '1'));
-    await load(first, 'after', rows('101', '2', '1'));
+    await load(first, 'after', rows('9', '2', '1'));
     first.compare(
       [],
       [
@@ -238,7 +254,7 @@ describe('a value that the serving release overwrites too', () => {
       ],
     );
     using store = open();
-    await load(store, 'control', renamed('100', '1', '1'));
+    await load(store, 'control', renamed('8', '1', '1'));
     store.attribute(['t']);
     await load(store, 'control', rows('2', '2', '2'));
     store.excuse(['t'], excusesScripts);

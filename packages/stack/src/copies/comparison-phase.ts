@@ -8,10 +8,10 @@ import { acceptedSubjects, withStanding } from '../review/acceptances.ts';
 import { onBaseline, removeBaseline, stopServices } from './baseline.ts';
 import type { CopiedRelease } from './copy-releases.ts';
 import { type CopySession, requestPages, type StepResult, start, startDatabases } from './copy-session.ts';
-import { type DataEvidence, judgeData, openLosses } from './data-verdicts.ts';
+import { type DataEvidence, judgeData, openLosses, remedyText } from './data-verdicts.ts';
 import { isolationOf, runIsolated, withOnly } from './isolated-scripts.ts';
 import { pagesOf } from './page-checks.ts';
-import { counted, listed, volumeNames } from './report-words.ts';
+import { counted, listed, titleOf, volumeNames } from './report-words.ts';
 import { inconclusive, type Verdict } from './verdicts.ts';
 
 export interface ComparisonInputs {
@@ -114,26 +114,35 @@ async function attributeLosses(
   return { evidence, doubt: doubt ?? (judgeData(evidence).phase === 'Passed' ? isolated.doubt : undefined) };
 }
 
-/** A database can change data by itself, so the services beside the scripts then run once more without them. */
+/**
+ * A database can change data by itself, so the databases then run once more without the scripts. What another
+ * dependency changes too is neither a loss nor excused.
+ */
 async function findScriptedLosses(
   session: CopySession,
   serving: CopiedRelease,
-  { scripts }: ComparisonInputs,
+  { ranMs, scripts }: ComparisonInputs,
   first: DataEvidence,
 ): Promise<Finding> {
-  const isolation = await isolationOf(session, scripts);
-  if (scripts.length === 0 || !openLosses(first).some(({ claim }) => isolation.claims.includes(claim)))
+  const isolation = await isolationOf(session, scripts, first.report);
+  const { claims, databases, dependencies } = isolation;
+  if (scripts.length === 0 || !openLosses(first).some(({ claim }) => claims.includes(claim)))
     return { evidence: first };
-  const result = await runIsolated(session, isolation);
+  const result = await runIsolated(session, isolation, ranMs);
   if ('doubt' in result) return { ...result, evidence: first };
-  const evidence = { ...first, report: result.report };
-  const release = withOnly(serving, isolation.others);
-  if (scriptedCount(evidence) === 0 || release.workloads.length === 0) return { evidence };
-  return await runOnBaseline(
-    session,
-    { release, inspect: async () => [], ranMs: result.ranMs, excusesScripts: true },
-    evidence,
-  );
+  const runOnly = async (names: readonly string[], evidence: DataEvidence): Promise<Finding> => {
+    const release = withOnly(serving, names);
+    if (scriptedCount(evidence) === 0 || release.workloads.length === 0) return { evidence };
+    const replay = { release, inspect: async () => [], ranMs: result.ranMs, excusesScripts: true };
+    return await runOnBaseline(session, replay, evidence);
+  };
+  const alone = await runOnly(databases, { ...first, report: result.report });
+  if (dependencies.length === 0 || alone.doubt !== undefined || scriptedCount(alone.evidence) === 0) return alone;
+  const { doubt, evidence } = await runOnly([...databases, ...dependencies], alone.evidence);
+  const unclear = openLosses(alone.evidence).filter(({ scripted = 0 }) => scripted > 0);
+  const titles = listed(unclear.map((each) => titleOf(each, evidence.names)));
+  const text = `${listed(scripts)} needs ${listed(dependencies)}, which changes ${titles} by itself, so their changes cannot be told apart. If ${listed(scripts)} leaves that data alone, ${remedyText(unclear, [], evidence)}`;
+  return { evidence, doubt: doubt ?? (scriptedCount(evidence) === 0 ? inconclusive(text) : undefined) };
 }
 
 interface Replay {

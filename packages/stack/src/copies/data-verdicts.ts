@@ -123,7 +123,7 @@ function lockLines(evidence: DataEvidence): readonly (ReportLine & { readonly na
 }
 
 /** How to accept these losses and the locks with these names. */
-function remedyText(losses: readonly DataPlace[], locks: readonly string[], evidence: DataEvidence): string {
+export function remedyText(losses: readonly DataPlace[], locks: readonly string[], evidence: DataEvidence): string {
   const names = [...new Set(losses.map((each) => suggestedName(each, evidence)))];
   const lockEntries = [...new Set(locks)].map((name) => `long-lock:${name}`);
   const flags = [

@@ -1,56 +1,52 @@
 // Runs the one-off services of a release without the application, whose own writes could hide their losses.
-import { startDependencies } from '@berth/api';
-import type { DataReport } from '@berth/api/databases';
-import { recordedImageFacts, templateOf, type Workload } from '@berth/compose';
+import { type DataReport, isServerCommand, serverKindOf } from '@berth/api/databases';
+import { templateOf, type Workload } from '@berth/compose';
 import { claimsIn } from '../releases/pod-claims.ts';
 import { onFurtherClones, stopServices } from './baseline.ts';
 import type { CopiedRelease } from './copy-releases.ts';
 import { type CopySession, start, startDatabases } from './copy-session.ts';
-import { changedServices } from './copy-starts.ts';
 import { listed } from './report-words.ts';
 import { inconclusive, type Verdict } from './verdicts.ts';
 
-/** The one-off services, and the others that run beside them. */
+/** The one-off services, and those that run beside them. */
 export interface Isolation {
   readonly scripts: readonly string[];
-  readonly others: readonly string[];
-  /** The claims that they mount. */
+  readonly databases: readonly string[];
+  /** The other services on which the scripts or the databases depend. */
+  readonly dependencies: readonly string[];
+  /** The claims that all of these mount. */
   readonly claims: readonly string[];
 }
 
+/** A script that waits for a missing service gets this much longer than the whole release has needed. */
+const extraSeconds = 60;
+
 const nameOf = ({ metadata }: Workload): string => metadata.name ?? '';
-const containersOf = (workload: Workload) => templateOf(workload).spec?.containers ?? [];
 
-function hasPort(workload: Workload): boolean {
-  return [...containersOf(workload), ...recordedImageFacts(workload).values()].some(({ ports }) => ports?.length);
-}
-
-/**
- * A script gets its dependencies and the databases. Files often omit a dependency on a connection pool or an object
- * store, so it also gets the unchanged servers of other images.
- */
-export async function isolationOf(session: CopySession, scripts: readonly string[]): Promise<Isolation> {
-  const { databasesOf, planned, servicesOf, serving } = session;
+/** Files often omit the dependency on a database, so the scripts get all of them, also those without a volume. */
+export async function isolationOf(
+  session: CopySession,
+  scripts: readonly string[],
+  report: DataReport,
+): Promise<Isolation> {
+  const { databasesOf, planned, servicesOf } = session;
   const services = servicesOf(planned).filter(({ name, role }) => role === 'serves' || scripts.includes(name));
-  const changed = changedServices(services, serving ? servicesOf(serving) : []);
-  const workloads = new Map(planned.workloads.map(({ workload }) => [nameOf(workload), workload]));
-  const imagesOf = (name: string) => containersOf(workloads.get(name) as Workload).map(({ image }) => image);
-  const images = scripts.flatMap(imagesOf);
-  const servers = services.filter(
-    (each) =>
-      !changed.includes(each) &&
-      hasPort(workloads.get(each.name) as Workload) &&
-      !imagesOf(each.name).some((image) => images.includes(image)),
+  const servers = services.filter(({ workload }) =>
+    templateOf(workload).spec?.containers.some((each) => serverKindOf(each) && isServerCommand(each)),
   );
-  const chosen = new Set([...scripts, ...[...servers, ...(await databasesOf(planned))].map(({ name }) => name)]);
-  for (const name of chosen) {
-    const workload = workloads.get(name);
-    for (const each of workload ? startDependencies(templateOf(workload)) : []) chosen.add(each.name);
-  }
-  const claims = services
-    .filter(({ name }) => chosen.has(name))
-    .flatMap(({ workload }) => claimsIn(templateOf(workload).spec ?? { containers: [] }));
-  return { scripts, others: [...chosen].filter((name) => !scripts.includes(name)), claims };
+  const named = [...servers, ...(await databasesOf(planned))]
+    .map(({ name }) => name)
+    .concat(report.servers.map(({ service }) => service));
+  const databases = [...new Set(named).difference(new Set(scripts))];
+  const chosen = new Set([...scripts, ...databases]);
+  for (const name of chosen)
+    for (const { service } of services.find((each) => each.name === name)?.waitsFor ?? []) chosen.add(service);
+  const running = services.filter(({ name }) => chosen.has(name));
+  return {
+    ...{ scripts, databases },
+    dependencies: running.map(({ name }) => name).filter((name) => ![...scripts, ...databases].includes(name)),
+    claims: running.flatMap(({ workload }) => claimsIn(templateOf(workload).spec ?? { containers: [] })),
+  };
 }
 
 export function withOnly(release: CopiedRelease, names: readonly string[]): CopiedRelease {
@@ -60,7 +56,8 @@ export function withOnly(release: CopiedRelease, names: readonly string[]): Copi
 /** Gives the nodes' report and the time for which the databases have run, or why the losses of the scripts are not known. */
 export async function runIsolated(
   session: CopySession,
-  { claims, others, scripts }: Isolation,
+  { claims, databases, dependencies, scripts }: Isolation,
+  releaseMs: number,
 ): Promise<{ readonly report: DataReport; readonly ranMs: number } | { readonly doubt: Verdict }> {
   const { planned, run } = session;
   const { clock } = run.target.world;
@@ -70,11 +67,11 @@ export async function runIsolated(
   const workloads = planned.workloads.map((each) =>
     scripts.includes(nameOf(each.workload)) ? { ...each, role: 'completes' as const } : each,
   );
-  const release = withOnly({ ...planned, workloads }, [...scripts, ...others]);
+  const release = withOnly({ ...planned, workloads }, [...scripts, ...databases, ...dependencies]);
   let [failure] = (await startDatabases(isolated, { release })).failures;
   const beginMs = clock.wallMs();
-  if (failure === undefined)
-    [failure] = (await start(isolated, release, async () => undefined, { steadyMs: 0 })).failures;
+  const limits = { steadyMs: 0, timeoutSeconds: Math.ceil(releaseMs / 1_000) + extraSeconds };
+  if (failure === undefined) [failure] = (await start(isolated, release, async () => undefined, limits)).failures;
   const report = failure === undefined ? await run.readData('scripts') : undefined;
   const ranMs = clock.wallMs() - beginMs;
   await stopServices(run);

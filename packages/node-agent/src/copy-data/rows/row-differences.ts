@@ -159,8 +159,7 @@ export const wholeRow = -1;
 
 /**
  * Creates the table `name` with a row for each loss: the `id` of the row in `before`, the index `col` of the column,
- * and the `change`. A null that has got a value is no loss. Two losses of a column with the same `kind` differ only in
- * their row: a number or a time has moved in the same direction, or the same text has become the same other text.
+ * and the `change`, `kind` and `distance` of `value-changes.ts`. A null that has got a value is no loss.
  */
 export function markDifferences(
   store: DatabaseSync,
@@ -192,7 +191,7 @@ export function markDifferences(
       as (select ${['b.rowid', gone, ...lost]} from ${from} limit -1 offset 0)
     select * from compared where gone or 1 in (${flags.map((each) => `${each} is not null`)});
     drop table if exists ${name};
-    create table ${name} (col, id, change, kind, state default 'open', primary key (col, id)) without rowid;
+    create table ${name} (col, id, change, kind, distance default 0, state default 'open', primary key (col, id)) without rowid;
     insert or ignore into ${name} (col, id) select ${wholeRow}, id from changed where gone`);
   const counts = store.prepare(`select ${[0, ...flags.map((each) => `count(${each})`)]} from changed where not gone`);
   counts.setReturnArrays(true);
@@ -200,11 +199,11 @@ export function markDifferences(
     .slice(1)
     .entries()) {
     if (count === 0) continue;
-    const known = later === undefined ? "'unknown'" : `change_of(c${index} ->> 0, c${index} ->> 1)`;
-    store.exec(`insert or ignore into ${name} (col, id, change, kind)
-      select ${index}, id, change, iif(change in ('raised', 'lowered'), change, nullif(own, '[]'))
-      from (select id, c${index} as own, ${pairAt(index) === undefined ? "'dropped'" : known} as change
-        from changed where c${index} is not null and not gone limit -1 offset 0)`);
+    const of = (rule: string): string => `${rule}(c${index} ->> 0, c${index} ->> 1)`;
+    const known = later === undefined ? "'unknown', null, 0" : ['change_of', 'kind_of', 'distance_of'].map(of);
+    store.exec(`insert or ignore into ${name} (col, id, change, kind, distance)
+      select ${index}, id, ${pairAt(index) === undefined ? "'dropped', null, 0" : known}
+      from changed where c${index} is not null and not gone`);
   }
   const successors = columns.map((_, index) => after?.table.columns[pairAt(index)?.laterIndex ?? -1]?.name ?? null);
   return { successors, isKeyed };

@@ -11,7 +11,7 @@ import {
   singleValue,
   wholeRow,
 } from './row-differences.ts';
-import { changeOf } from './value-changes.ts';
+import { changeOf, distanceOf, kindOf } from './value-changes.ts';
 
 /**
  * `control` is the state in which the serving release, or the one-off services alone, have left the data. The rows of
@@ -43,6 +43,9 @@ interface Loading {
  */
 const lossesOf = ({ sql }: StoredTable): string => `${sql}_lost`;
 
+/** A number may move this many times as far as the serving release has moved any of its column. */
+const distanceFactor = 10;
+
 export class RowStore implements Disposable {
   readonly #store: DatabaseSync;
   readonly #renamed: (readonly [string, string])[];
@@ -52,6 +55,8 @@ export class RowStore implements Disposable {
     this.#store.function('plain_value', { deterministic: true }, plainValue);
     this.#store.function('single_value', { deterministic: true }, singleValue);
     this.#store.function('change_of', { deterministic: true }, changeOf);
+    this.#store.function('kind_of', { deterministic: true }, kindOf);
+    this.#store.function('distance_of', { deterministic: true }, distanceOf);
     this.#store.function('follows_rename', (earlier, later) => Number(followsRename(this.#renamed, earlier, later)));
     this.#store.exec(`pragma journal_mode = off; pragma synchronous = off; pragma temp_store = file;
       pragma cache_size = -32768;
@@ -127,7 +132,7 @@ export class RowStore implements Disposable {
   /** Notes that the one-off services cause what these tables have lost on the side `control`. */
   attribute(names: readonly string[]): void {
     this.#withControl(names, (lost) => {
-      this.#store.exec(`insert or replace into ${lost} select col, id, change, kind, 'scripted' from own`);
+      this.#store.exec(`insert or replace into ${lost} select col, id, change, kind, distance, 'scripted' from own`);
     });
   }
 
@@ -137,16 +142,19 @@ export class RowStore implements Disposable {
     this.#withControl(names, (lost, { isKeyed }) => {
       const hasOwn = (condition: string): string =>
         `exists (select 1 from own where own.id = lost.id and ${condition})`;
+      const isNear = `lost.distance <= ${distanceFactor} * (select most from reach r where r.col = lost.col and r.change = lost.change)`;
+      this.#store.exec(`drop table if exists reach;
+        create table reach as select col, change, max(distance) as most from own group by col, change`);
       // Without a key, a deleted row looks like an overwritten one.
       this.#store.exec(`create index own_rows on own (id);
         update ${lost} as lost set state = 'excused' where state in (${open}, 'alike') and ${hasOwn(
-          `(own.col = ${wholeRow} or own.col = lost.col and own.change = lost.change or lost.col = ${wholeRow} and ${!isKeyed})`,
+          `(own.col = ${wholeRow} or own.col = lost.col and own.change = lost.change and ${isNear} or lost.col = ${wholeRow} and ${!isKeyed})`,
         )}`);
       // A worker may choose other rows in each run. Each value that only it has overwritten explains one of that kind.
       this.#store.exec(`update ${lost} set state = 'alike' where (col, id) in (
         select col, id from (
           select col, id, kind, row_number() over (partition by col, kind order by state <> 'alike', id) as n
-          from ${lost} where state in (${open}, 'alike') and kind is not null)
+          from ${lost} lost where state in (${open}, 'alike') and kind is not null and (state = 'alike' or ${isNear}))
         join (select col, kind, count(*) as spare from own
           where not exists (select 1 from ${lost} l where l.col = own.col and l.id = own.id) group by col, kind)
         using (col, kind) where n <= spare)`);
