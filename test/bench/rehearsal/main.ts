@@ -72,11 +72,11 @@ function release(command: string, migration: string): Promise<void> {
 }
 
 await release('deploy', 'create table plans (id serial primary key); insert into plans default values');
-// A write may have to wait until the loop file has grown.
+// A write may have to wait until the loop file has grown. A vacuum of the new rows would keep the machine busy.
 await timed(
   ...['exec', 'shop', 'web', 'sh', '-ec'],
   `for part in $(seq ${values.gigabytes}); do
-    until psql -qc "create table large$part as select id, repeat('x', 1900) from generate_series(1, 490000) id"; do sleep 2; done
+    until psql -qc "create table large$part with (autovacuum_enabled = off) as select id, repeat('x', 1900) from generate_series(1, 490000) id"; do sleep 2; done
   done
   for first in $(seq 1 1000 ${values.files}); do
     mkdir /uploads/$first
