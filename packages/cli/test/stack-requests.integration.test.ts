@@ -52,7 +52,8 @@ test('a deploy without changes reads a kind once, and no single object', async (
   // The second list of the workloads finds the mounts that backups leave out.
   for (const [plural, count] of Object.entries({ deployments: 2, services: 1, networkpolicies: 1 }))
     expect(paths.filter((path) => path.includes(`/${plural}`))).toHaveLength(count);
-  expect(paths.filter((path) => path.endsWith('accessreviews'))).toHaveLength(6);
+  // One of them asks in advance whether the pod of a changed service could be tried.
+  expect(paths.filter((path) => path.endsWith('accessreviews'))).toHaveLength(7);
 });
 
 test.each(['write', 'wait', 'while'])('a deploy sees the changes of others after a %s', async (event) => {
