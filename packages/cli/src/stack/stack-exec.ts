@@ -1,6 +1,7 @@
 // The commands that use the running containers of a stack.
 import { setImmediate } from 'node:timers/promises';
 import type { Pod } from '@berth/api';
+import { inParallel } from '@berth/client';
 import { isStoppedService, type ResolvedService, resolveService, serviceNames } from '@berth/stack';
 import { startPodCommand } from '../client/pod-command.ts';
 import { connectStreams } from '../client/pod-streams.ts';
@@ -106,17 +107,14 @@ export async function showProcesses(context: StackContext, names: readonly strin
     pods.map(({ metadata }, index) => ({ container: container.name, pod: metadata.name ?? '', number: index + 1 })),
   );
   const lists = new Map<object, readonly (readonly string[])[] | Error>();
-  const waiting = replicas.values();
-  const ask = async (): Promise<void> => {
-    for (const replica of waiting)
-      try {
-        const request = { ...replica, namespace, command: ['ps'], stdin: false, tty: false, settings: { top: true } };
-        lists.set(replica, JSON.parse((await waitForExit(await startPodCommand(client, request))).outputText));
-      } catch (error) {
-        lists.set(replica, error as Error);
-      }
-  };
-  await Promise.all(Array.from({ length: concurrentReplicas }, ask));
+  await inParallel(replicas, concurrentReplicas, async (replica) => {
+    try {
+      const request = { ...replica, namespace, command: ['ps'], stdin: false, tty: false, settings: { top: true } };
+      lists.set(replica, JSON.parse((await waitForExit(await startPodCommand(client, request))).outputText));
+    } catch (error) {
+      lists.set(replica, error as Error);
+    }
+  });
   const table: (readonly string[])[] = [];
   let code = 0;
   for (const replica of replicas) {
