@@ -18,23 +18,26 @@ const pollMs = 100;
 
 const nameOf = ({ metadata }: PersistentVolumeClaim): string => metadata.name ?? '';
 
-/** Without `source`, the claim is empty. */
-function cloneOf(claim: PersistentVolumeClaim, name: string, source: string | undefined): PersistentVolumeClaim {
-  const clone = claimLike(
-    claim,
-    source === undefined ? {} : { source: { kind: 'PersistentVolumeClaim', name: source } },
-  );
-  return { ...clone, metadata: { ...clone.metadata, name } };
+/** The clone of a claim without a source is empty. */
+async function createClones(
+  run: CopyRun,
+  claims: readonly PersistentVolumeClaim[],
+  cloneName: (claim: string) => string,
+  sourceOf: (claim: string) => string | undefined,
+): Promise<void> {
+  const clones = claims.map((claim): PersistentVolumeClaim => {
+    const name = sourceOf(nameOf(claim));
+    const clone = claimLike(claim, name === undefined ? {} : { source: { kind: 'PersistentVolumeClaim', name } });
+    return { ...clone, metadata: { ...clone.metadata, name: cloneName(nameOf(claim)) } };
+  });
+  await createClaims(run, clones);
+  await untilFilled(run);
 }
 
 export async function createBaseline(run: CopyRun, data: CopyData): Promise<void> {
   const names = volumeNames(data);
   const claims = data.claims.filter((claim) => names.has(nameOf(claim)));
-  await createClaims(
-    run,
-    claims.map((claim) => cloneOf(claim, baselineClaimName(nameOf(claim)), nameOf(claim))),
-  );
-  await untilFilled(run);
+  await createClones(run, claims, baselineClaimName, (name) => name);
 }
 
 /** Gives the same copy, with services that mount these claims as they were before anything ran. */
@@ -42,12 +45,7 @@ export async function onFurtherClones(session: CopySession, wanted: readonly str
   const { data, run } = session;
   const names = volumeNames(data);
   const claims = data.claims.filter((claim) => wanted.includes(nameOf(claim)) && !isPinClaim(claim));
-  const sourceOf = (name: string) => (names.has(name) ? baselineClaimName(name) : undefined);
-  await createClaims(
-    run,
-    claims.map((claim) => cloneOf(claim, scriptsClaimName(nameOf(claim)), sourceOf(nameOf(claim)))),
-  );
-  await untilFilled(run);
+  await createClones(run, claims, scriptsClaimName, (name) => (names.has(name) ? baselineClaimName(name) : undefined));
   return withClaims(session, new Set(claims.map(nameOf)), scriptsClaimName);
 }
 

@@ -140,16 +140,15 @@ export class RowStore implements Disposable {
   excuse(names: readonly string[], excusesScripts: boolean): void {
     const open = excusesScripts ? "'open', 'scripted'" : "'open'";
     this.#withControl(names, (lost, { isKeyed }) => {
-      const hasOwn = (condition: string): string =>
-        `exists (select 1 from own where own.id = lost.id and ${condition})`;
       const isNear = `lost.distance <= ${distanceFactor} * (select most from reach r where r.col = lost.col and r.change = lost.change)`;
       this.#store.exec(`drop table if exists reach;
         create table reach as select col, change, max(distance) as most from own group by col, change`);
       // Without a key, a deleted row looks like an overwritten one.
       this.#store.exec(`create index own_rows on own (id);
-        update ${lost} as lost set state = 'excused' where state in (${open}, 'alike') and ${hasOwn(
-          `(own.col = ${wholeRow} or own.col = lost.col and own.change = lost.change and ${isNear} or lost.col = ${wholeRow} and ${!isKeyed})`,
-        )}`);
+        update ${lost} as lost set state = 'excused' where state in (${open}, 'alike') and exists (
+          select 1 from own where own.id = lost.id and (own.col = ${wholeRow}
+            or own.col = lost.col and own.change = lost.change and ${isNear}
+            or lost.col = ${wholeRow} and ${!isKeyed}))`);
       // A worker may choose other rows in each run. Each value that only it has overwritten explains one of that kind.
       this.#store.exec(`update ${lost} set state = 'alike' where (col, id) in (
         select col, id from (
