@@ -96,7 +96,7 @@ test.each<readonly [string, Release, number, RegExp]>([
     'a migration that needs the worker',
     { migration: sql('update counters set hits = hits + 1'), needsWorker: true },
     6,
-    /cannot be told apart/,
+    /cannot be distinguished/,
   ],
   ['a reset sequence', { migration: sql('alter sequence counters_id_seq restart') }, 1, /sequence is set back/],
 ])('%s', async (_, release, code, says) => {

@@ -124,10 +124,10 @@ async function findScriptedLosses(
   { ranMs, scripts }: ComparisonInputs,
   first: DataEvidence,
 ): Promise<Finding> {
+  if (scripts.length === 0) return { evidence: first };
   const isolation = await isolationOf(session, scripts, first.report);
   const { claims, databases, dependencies } = isolation;
-  if (scripts.length === 0 || !openLosses(first).some(({ claim }) => claims.includes(claim)))
-    return { evidence: first };
+  if (!openLosses(first).some(({ claim }) => claims.includes(claim))) return { evidence: first };
   const result = await runIsolated(session, isolation, ranMs);
   if ('doubt' in result) return { ...result, evidence: first };
   const runOnly = async (names: readonly string[], evidence: DataEvidence): Promise<Finding> => {
@@ -141,7 +141,7 @@ async function findScriptedLosses(
   const { doubt, evidence } = await runOnly([...databases, ...dependencies], alone.evidence);
   const unclear = openLosses(alone.evidence).filter(({ scripted = 0 }) => scripted > 0);
   const titles = listed(unclear.map((each) => titleOf(each, evidence.names)));
-  const text = `${listed(scripts)} needs ${listed(dependencies)}, which changes ${titles} by itself, so their changes cannot be told apart. If ${listed(scripts)} leaves that data alone, ${remedyText(unclear, [], evidence)}`;
+  const text = `${listed(scripts)} needs ${listed(dependencies)}, which changes ${titles} by itself, so their changes cannot be distinguished. If ${listed(scripts)} leaves that data alone, ${remedyText(unclear, [], evidence)}`;
   return { evidence, doubt: doubt ?? (scriptedCount(evidence) === 0 ? inconclusive(text) : undefined) };
 }
 
