@@ -79,6 +79,32 @@ export const dataGuards: readonly GuardGroup[] = [
     ],
   },
   {
+    name: 'data that a moment gets',
+    code: { 'api/src/archive/part-moments.ts': {}, 'stack/src/records/release-at.ts': {} },
+    tests: ['api/test/part-moments.test.ts', 'stack/test/release-at.test.ts'],
+  },
+  {
+    name: 'log that continues a backup, and log that expires',
+    code: {
+      'api/src/archive/stored-log.ts': { only: ['latestBatches', 'storedRecovery', 'expiredLog'] },
+      'api/src/wal/log-histories.ts': { only: ['piecesAfter'] },
+      'control-plane/src/backup/log-choice.ts': {},
+    },
+    tests: ['api/test/stored-log.test.ts', 'control-plane/test/guards/log-choice.test.ts'],
+  },
+  {
+    name: 'histories of the log, and what a node keeps and uploads of them',
+    code: {
+      'node-agent/src/archive/archive-retention.ts': {},
+      'node-agent/src/archive/history-rules.ts': {},
+      'node-agent/src/archive/log-uploads.ts': {
+        only: ['uploadOf', 'pendingBatches', 'storedBase', 'pendingBase', 'uploadState', 'withBatch'],
+      },
+      'node-agent/src/archive/part-record.ts': {},
+    },
+    tests: ['node-agent/test/archive/archive-rules.test.ts'],
+  },
+  {
     name: 'commands that start a server',
     code: { 'api/src/databases/server-commands.ts': {} },
     tests: ['api/test/server-commands.test.ts'],

@@ -679,6 +679,7 @@ export {
   type NodeTask,
   nodeTaskPath,
   nodeTasksSection,
+  type RecoveredLog,
   type ResticTask,
   type TaskSource,
   volumeArchivesPath,
@@ -774,7 +775,12 @@ export {
   standbyTimeMs,
   switchedByAnnotation,
 } from './volume/claim-requests.ts';
-export { excludedMountsAnnotation, isExcludedClaim, parseExcludedMounts } from './volume/disposable-data.ts';
+export {
+  excludedMountsAnnotation,
+  isDeclaredDisposable,
+  isExcludedClaim,
+  parseExcludedMounts,
+} from './volume/disposable-data.ts';
 export { isWithin } from './volume/host-directories.ts';
 export { copyMarginBytes, copyMemoryBytesMin, diskReserveShare, reserveBytes } from './volume/node-reserves.ts';
 export { isPinnedTo } from './volume/pinned-volume.ts';

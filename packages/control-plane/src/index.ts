@@ -5,6 +5,7 @@ export { contentDirectory, contentFiles, isOfCluster, readManifest } from './bac
 export { type BackupContext, ObjectWriter } from './backup/backup-context.ts';
 export { expireBackups } from './backup/backup-expiry.ts';
 export { restoredClusterChanges } from './backup/cluster-restore.ts';
+export { logLimitMs } from './backup/log-choice.ts';
 export { OpenedTarget } from './backup/opened-target.ts';
 export { TargetTaskRunner } from './backup/target-task-runner.ts';
 export { taskWithCredentials } from './backup/task-credentials.ts';

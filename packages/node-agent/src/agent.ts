@@ -20,7 +20,8 @@ import { bridgeName } from './network/interface-names.ts';
 import { addNodeAddress } from './network/node-bridge.ts';
 import { chooseNodeAddress } from './network/own-address.ts';
 import type { NodeFacts } from './node/node-status.ts';
-import { openVolumeTasks } from './node-backups.ts';
+import { openArchive } from './node-archive.ts';
+import { openVolumeTasks, resticHost } from './node-backups.ts';
 import { openDataTasks } from './node-copy-data.ts';
 import { openCopyGuard } from './node-copy-guard.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
@@ -182,7 +183,11 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const state = () => Promise.resolve(offline?.saved.revocationsSaved()).then(() => work.network.policies.state());
   const refusedFlows = (uid: string) => work.network.seals.refusedFlows(uid);
   const policies = { enforcer: { state }, refusedFlows, commands: host.commands, containersOf };
-  const volumeTasks = openVolumeTasks(options, work, world, log);
+  const linked = { identity: () => identityRef.current, work, world, log };
+  const taskServers = { ...linked, admit: epoch.admit, servers: () => servers.list.current };
+  const restic = resticHost(options, work, world);
+  const archive = stack.use(openArchive({ ...taskServers, nodeName, restic }));
+  const volumeTasks = openVolumeTasks({ ...linked, archive, restic });
   const dataTasks = stack.use(openDataTasks(work, world));
   const network = () => work.network.status();
   registerNetworkMetrics(metrics.registry, network);
@@ -201,16 +206,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     backups: (request, response) =>
       void work.storage.gate.use(() => serveVolumeTask(volumeTasks, world.timers, request, response)),
   });
-  const linked = { identity: () => identityRef.current, work, world, log };
-  const { sender } = stack.use(
-    await openVolumeCopies({
-      ...linked,
-      session,
-      volumeTasks,
-      admit: epoch.admit,
-      servers: () => servers.list.current,
-    }),
-  );
+  const { sender } = stack.use(await openVolumeCopies({ ...taskServers, archive, session, volumeTasks }));
   const identity = () => identityRef.current;
   const prepareRestart = () => work.network.prepareRestart();
   const { sections, watch } = work;

@@ -42,7 +42,7 @@ export async function serversOf(work: NodeWork, pod: Pod): Promise<readonly Foun
     .ofPod(pod.metadata.uid ?? '')
     .filter(isMember)
     .filter(isRunningMember);
-  const found = running.map(async ({ id, identity: { container: service } }) => {
+  const found = running.map(async ({ id, identity: { container: service }, state }) => {
     const container = namedContainer(pod, service);
     const mounts = sharedMounts(container ?? {}, pod.spec, 'own');
     const words = [...(container?.command ?? []), ...(container?.args ?? [])];
@@ -57,6 +57,7 @@ export async function serversOf(work: NodeWork, pod: Pod): Promise<readonly Foun
       const [, claim, path = ''] = /^\/?claim\/own\/([^/]+)\/?(.*)$/s.exec(place ?? '') ?? [];
       return {
         ...{ directory, kind, service, command: commandResolver(config)(pod, service, words) },
+        root: state.kind === 'running' ? `/proc/${state.pid}/root` : undefined,
         storage: claim === undefined ? undefined : { claim, path },
         start(script, variables) {
           const environment = Object.entries(variables).map(([name, value]) => `${name}=${value}`);

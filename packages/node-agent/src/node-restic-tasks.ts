@@ -14,11 +14,14 @@ const retryMs = 2_000;
 /** The task fails when every server has been asked this often without a response. */
 const fetchAttemptsMax = 30;
 
-export interface ResticTaskOptions {
-  readonly volumeTasks: Pick<VolumeTasks, 'snapshotSources' | 'run'>;
+export interface TaskServers {
   readonly admit?: AdmitServer;
   readonly identity: () => NodeIdentity;
   readonly servers: () => readonly KnownServer[];
+}
+
+export interface ResticTaskOptions extends TaskServers {
+  readonly volumeTasks: Pick<VolumeTasks, 'snapshotSources' | 'run'>;
 }
 
 /** Adds the tasks of backups and restores to those of copies. */
@@ -62,9 +65,9 @@ function reasonOf(error: unknown): TaskFailure | undefined {
 }
 
 /** A server confirms that the task is still assigned, so an outdated checkpoint never changes a volume. */
-async function fetchTask<Task>(
-  { admit, identity, servers }: ResticTaskOptions,
-  { id, signal }: TaskContext,
+export async function fetchTask<Task>(
+  { admit, identity, servers }: TaskServers,
+  { id, signal }: Pick<TaskContext, 'id' | 'signal'>,
   timers: Timers,
 ): Promise<Task> {
   let failure: unknown = new Error('no server is known');

@@ -5,6 +5,7 @@ import { directorySection, nodeTasksSection, unreachable, type VolumeTask, volum
 import type { SnapshotTask } from '@berth/api/volume-copy';
 import type { ChannelEnd } from '@berth/wire';
 import { onSharedTick, type World } from '@berth/world';
+import type { DataArchive } from './archive/data-archive.ts';
 import { TaskRunner, type TaskRunnerOptions } from './concurrency/task-runner.ts';
 import { containerProcesses, killProcess } from './host/container-processes.ts';
 import type { AdmitServer } from './identity/cluster-request.ts';
@@ -30,6 +31,7 @@ const silenceMaxMs = 60_000;
 
 export interface VolumeCopiesOptions extends ResticTaskOptions {
   readonly work: NodeWork;
+  readonly archive: DataArchive;
   readonly identity: () => NodeIdentity;
   readonly servers: () => readonly KnownServer[];
   readonly admit: AdmitServer;
@@ -79,7 +81,7 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
     kill: killProcess,
     timers,
   });
-  const clones = createClones(work);
+  const clones = createClones(options);
   const copies: TaskRunnerOptions<VolumeTask | SnapshotTask> = {
     run(task, context) {
       if (task.kind === 'clone' || task.kind === 'remove-snapshot') return clones.run(task, context.signal);
@@ -122,9 +124,18 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
   };
 }
 
-function createClones({ captures, host, storage: { access, disk, space } }: NodeWork): VolumeClones {
+function createClones({ archive, work: { captures, host, storage } }: VolumeCopiesOptions): VolumeClones {
+  const { access, disk, space } = storage;
   const quota = new DirectoryQuota(host.commands);
-  return new VolumeClones({ ...host, captures, disk, quota, space, removeTree: (path) => access.run('remove', path) });
+  return new VolumeClones({
+    ...host,
+    archive,
+    captures,
+    disk,
+    quota,
+    space,
+    removeTree: (path) => access.run('remove', path),
+  });
 }
 
 function reportDirectories({ work: { host, sections, storage }, world }: VolumeCopiesOptions): Disposable {

@@ -7,6 +7,7 @@ export {
   archiveRequest,
   type CopiedVolume,
   heartbeatMs,
+  type LogAccess,
   type TaskEvent,
   type VolumeTask,
   volumeTaskRequest,

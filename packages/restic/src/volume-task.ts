@@ -19,6 +19,13 @@ export type VolumeTask =
   /** The result is whether the directory is on another disk than the volumes. */
   | { readonly kind: 'compare-disks'; readonly directory: string };
 
+/** What a node needs to send PostgreSQL's log of one namespace to one target. */
+export interface LogAccess {
+  readonly repositories: Readonly<Record<'log' | 'volumes', RepositoryAccess>>;
+  readonly namespaceUid: string;
+  readonly epoch: number;
+}
+
 export interface CopiedVolume extends StoredCopy {
   readonly claim: string;
   readonly directory: string;

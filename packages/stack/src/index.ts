@@ -37,6 +37,7 @@ export {
 } from './copies/copy-submission.ts';
 export { previewObstacle } from './copies/preview-phases.ts';
 export { hostsIn, isCovered, previewSettingsName, previewVariables } from './copies/preview-routes.ts';
+export { momentsOf, partsAt, partTitle, stackParts } from './planning/earlier-moments.ts';
 export { inspectImages } from './planning/image-inspection.ts';
 export { deployedBuild } from './planning/image-references.ts';
 export { warnOfOmission, withOtherProfiles } from './planning/other-profiles.ts';
@@ -65,6 +66,7 @@ export {
 export { stackSurplus } from './planning/stack-pruning.ts';
 export { objectsWithRetries, plannedRestarts } from './planning/unchanged-services.ts';
 export { clusterSecrets, projectSecrets } from './records/masked-values.ts';
+export { releaseAt } from './records/release-at.ts';
 export { asApplied } from './records/release-content.ts';
 export { rehearsalCell, releaseCells, stackReleases } from './records/release-history.ts';
 export {

@@ -10,6 +10,15 @@ export const snapshotRules: readonly AnnotationRule[] = [
     setBy: 'writer',
   },
   {
+    key: 'berth.dev/snapshot-moments',
+    kinds: ['VolumeSnapshot'],
+    schema: anyText(),
+    effect:
+      "Takes these members of the group from the node's [earlier data](point-in-time-recovery.md). `--at` sets it.",
+    onInvalid: 'warn',
+    setBy: 'writer',
+  },
+  {
     key: 'berth.dev/snapshot-group',
     kinds: ['VolumeSnapshot'],
     schema: anyText(),

@@ -1,5 +1,6 @@
 // What a backup records about production, so that a proof can compare the restored data with it.
 import { isFields, isListOf } from '../meta/json-annotation.ts';
+import { isSavedLogBase, type SavedLogBase } from '../wal/log-histories.ts';
 
 export interface SavedDatabase {
   readonly name: string;
@@ -24,6 +25,8 @@ export interface SavedServer {
   readonly databases: readonly SavedDatabase[];
   /** Why its databases are not known. */
   readonly problem?: string;
+  /** Present if the archived log of the server can continue the backup. */
+  readonly log?: SavedLogBase;
 }
 
 /** What a volume or a host directory had when it was captured. */
@@ -50,7 +53,8 @@ function isDatabase(value: unknown): value is SavedDatabase {
 
 function isServer(value: unknown): value is SavedServer {
   if (!isFields(value)) return false;
-  const { databases, directory, hostPath = '', kind, path, problem = '', service } = value;
+  const { databases, directory, hostPath = '', kind, log, path, problem = '', service } = value;
+  if (log !== undefined && !isSavedLogBase(log)) return false;
   return [directory, hostPath, kind, path, problem, service].every(isString) && isListOf(databases, isDatabase);
 }
 

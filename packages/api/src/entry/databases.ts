@@ -38,3 +38,12 @@ export {
 } from '../databases/saved-servers.ts';
 export { isServerCommand, mayRunSameServer, serverKindOf } from '../databases/server-commands.ts';
 export { mountOf, overlap, type SharedMount, sharedMounts } from '../databases/shared-mounts.ts';
+export {
+  type LogBase,
+  type LogHistory,
+  type LogPiece,
+  type LogRecovery,
+  type LogShape,
+  piecesAfter,
+  type SavedLogBase,
+} from '../wal/log-histories.ts';

@@ -49,15 +49,17 @@ export function proofProblems(list: ListObjects): readonly HealthProblem[] {
     const provenTime = proven?.status?.backup?.time ?? '';
     const last = proofs
       .filter(({ spec, status }) => status?.phase !== 'Inconclusive' || spec.data?.backup !== proven?.spec.data?.backup)
-      .filter(({ status }) => (status?.backup?.time ?? provenTime) >= provenTime)
+      // The proof of a log begins at an earlier backup, and belongs to the proof before it.
+      .filter(({ spec, status }) => spec.data?.at !== undefined || (status?.backup?.time ?? provenTime) >= provenTime)
       .toSorted((one, other) => (one.status?.finishedAt ?? '').localeCompare(other.status?.finishedAt ?? ''))
       .at(-1);
     if (last === undefined || last.status?.phase === 'Passed') return [];
     const { metadata, spec, status } = last;
-    const { backup = '', target = 'default' } = spec.data ?? {};
+    const isOfLog = spec.data?.at !== undefined;
+    const { backup = '', target = 'default' } = ((isOfLog && proven) || last).spec.data ?? {};
     const subject = { kind: 'Stack', namespace: metadata.namespace ?? '', name: spec.stack };
     const result = status?.phase === 'Failed' ? 'has failed its proof' : 'could not be proven';
-    const message = `the backup ${backup} ${result}: ${status?.message}`;
+    const message = `the ${isOfLog ? 'archived log before the ' : ''}backup ${backup} ${result}: ${status?.message}`;
     const problem = healthProblem('BackupNotProven', subject, message, status?.finishedAt);
     const selection = `${shellWord(backup)}${target === 'default' ? '' : ` --target ${shellWord(target)}`}`;
     const isName = [backup.replace(/@\w+$/, ''), target].every((each) => checkDnsSubdomain(each) === undefined);

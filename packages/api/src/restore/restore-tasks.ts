@@ -3,6 +3,7 @@ import type { TaskReport } from '../berth/v1/task-report.ts';
 import {
   type AssignedTask,
   hostDirectoriesIgnored,
+  type RecoveredLog,
   type ResticTask,
   type TaskSource,
 } from '../storage/v1/task-source.ts';
@@ -28,10 +29,11 @@ export function restoreTaskOf(
   const isNew = directory.endsWith(`-restored-${uid}`);
   const host = source.hostDirectories && { host: { id: source.groupId ?? id, copies: source.hostDirectories } };
   const refill = source.local?.kind === 'snapshot' && source.local.isCopy === true && { isRefill: true };
+  const log = source.log && { log: { ...source.log, isExact: source.replaces !== '' } };
   const tasks: Readonly<Record<string, ResticTask>> = {
     Staging: source.local
       ? { kind: 'stage-local', directory, id, source: source.local, bytes, isNew, ...host }
-      : { kind: 'stage', directory, id, repository, snapshot, saved, bytes, isNew, ...host },
+      : { kind: 'stage', directory, id, repository, snapshot, saved, bytes, isNew, ...host, ...log },
     Committing: { kind: 'commit', directory, id, namespace, claim: name, isNew, ...host, ...refill },
     Discarding: { kind: 'discard', directory, ...host },
   };
@@ -46,9 +48,10 @@ export const restoreTaskSource: TaskSource<Restore, ResticTask> = {
     isRestoreFinished(object) ? [] : (object.status?.claims ?? []).flatMap((each) => restoreTaskOf(object, each) ?? []),
   withReports(object, _nodeName, reports, nowMs) {
     const before = object.status?.claims ?? [];
-    const claims = before.map((each) => {
-      const { id = '', task } = restoreTaskOf(object, each) ?? {};
+    const claims = before.map((earlier) => {
+      const { id = '', task } = restoreTaskOf(object, earlier) ?? {};
       const report = reports.get(id);
+      const each = report?.state === 'done' ? withRecovery(earlier, report.result, nowMs) : earlier;
       const copies = task !== undefined && 'host' in task ? task.host?.copies : undefined;
       if (copies === undefined || report?.state !== 'done') return withReport(each, report, nowMs);
       const hostDirectories = copies.flatMap(({ path }) => reportedDirectory(report.result, path) ?? []);
@@ -61,6 +64,12 @@ export const restoreTaskSource: TaskSource<Restore, ResticTask> = {
       : { ...object, status: { ...object.status, claims } };
   },
 };
+
+function withRecovery(claim: RestoreClaimStatus, result: unknown, nowMs: number): RestoreClaimStatus {
+  const times = (Array.isArray(result) ? result : []).map((each: Partial<RecoveredLog> | null) => each?.recoveredMs);
+  const known = times.filter((each): each is number => typeof each === 'number' && each > 0);
+  return known.length === 0 ? claim : { ...claim, recoveredTo: formatTime(Math.min(nowMs, ...known)) };
+}
 
 function reportedDirectory(result: unknown, path: string): RestoredHostDirectory | undefined {
   const found = Array.isArray(result) ? result.find((each) => each?.path === path) : undefined;

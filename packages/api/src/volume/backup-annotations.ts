@@ -1,6 +1,7 @@
 import { isFields, isShortListOf, isText, shortListLengthMax } from '../meta/json-annotation.ts';
 import type { ObjectMeta } from '../meta/v1/object-meta.ts';
 import { recordedState } from '../text/recorded-state.ts';
+import { isLogRecovery, type LogRecovery } from '../wal/log-histories.ts';
 import { type HostDirectoryCopy, isHostDirectoryCopy, lastHostBackupsAnnotation } from './host-directories.ts';
 import { isPlacement, type VolumePlacement, volumePlacementAnnotation, volumePlacementOf } from './volume-placement.ts';
 
@@ -133,10 +134,12 @@ export interface CopyCaveats {
 
 /**
  * A VolumeSnapshot in the namespace of the Restore, or a tar archive that its client sends. With `isCopy`, `name` is the
- * namespace of a copy that refills this one, and has a snapshot for each claim and directory.
+ * namespace of a copy that refills this one, and has a snapshot for each claim and directory. `atMs` is the moment of a
+ * rollback with `--at`.
  */
 export type LocalSource =
-  { readonly kind: 'snapshot'; readonly name: string; readonly isCopy?: boolean } | { readonly kind: 'upload' };
+  | { readonly kind: 'snapshot'; readonly name: string; readonly isCopy?: boolean; readonly atMs?: number }
+  | { readonly kind: 'upload' };
 
 function isLocalSource(value: unknown): value is LocalSource {
   return isFields(value) && (value['kind'] === 'upload' || (value['kind'] === 'snapshot' && isText(value['name'])));
@@ -171,6 +174,8 @@ export interface RestoreSource extends CopyCaveats {
   readonly hostDirectories?: readonly HostDirectoryCopy[];
   /** Present with `hostDirectories`. Sources that were issued together have the same, and restore a directory once. */
   readonly groupId?: string;
+  /** Present if PostgreSQL's archived log continues the backup. */
+  readonly log?: LogRecovery;
   readonly signature: string;
   /** When the backup began. Absent for a copy in another namespace or under another name. It is not signed. */
   readonly backupTime?: string;
@@ -200,6 +205,7 @@ export function restoreSourceOf(text: string | undefined): RestoreSource | undef
       ['backupTime', 'inconsistency'].every((key) => typeof (value[key] ?? '') === 'string') &&
       isShortListOf(value['hostDirectories'] ?? [], isHostDirectoryCopy) &&
       (value['local'] === undefined || isLocalSource(value['local'])) &&
+      (value['log'] === undefined || isLogRecovery(value['log'])) &&
       isPlacement(value['needs'] ?? {}) &&
       ['usedWith', 'placedWith'].every((key) => isShortListOf(value[key] ?? [], isText))
     );

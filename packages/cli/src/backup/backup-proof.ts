@@ -1,7 +1,8 @@
 // `berth backup verify --start`.
 
+import { given } from '@berth/api';
 import type { BackupContents } from '@berth/api/backup';
-import { stackLabel } from '@berth/api/stack';
+import { logProofOf, type StackCopy, stackLabel } from '@berth/api/stack';
 import { podOf } from '@berth/client';
 import { hasNamespace } from '@berth/stack';
 import { followCopy, reportVerdict, suggestKeeping } from '../stack/copy-display.ts';
@@ -55,6 +56,30 @@ export async function proveBackup(
     codes.push(await reportVerdict(context, copy, words));
     if (copy?.status?.phase === 'Passed') terminal.line(`The backup ${backup} is proven: ${stack} starts from it.`);
     else if (copy !== undefined) suggestKeeping(context, copy);
+    if (copy !== undefined) codes.push(await proveLog(context, copy));
   }
   return codes.includes(exitCodes.failed) ? exitCodes.failed : Math.max(...codes);
+}
+
+/** Recovers from the backup before to a moment between the two, if PostgreSQL's archived log leads there. */
+async function proveLog(context: StackContext, proof: StackCopy): Promise<number> {
+  const next = logProofOf(proof);
+  if (next?.data === undefined) return exitCodes.ready;
+  const { acceptedLosses = [], data, keep = false, timeoutSeconds } = next;
+  const first = await startCopy(context, {
+    purpose: 'Proof',
+    data,
+    acceptedLosses,
+    keep,
+    ...given({ timeoutSeconds }),
+  });
+  context.terminal.line(
+    `Recovering to ${data.at} from the backup ${data.backup} and the log in ${first.metadata.name}`,
+  );
+  const copy = await followCopy(context, first, 'The proof ends, and its copy is deleted.');
+  const words = { Failed: 'The archived log has failed its proof', Inconclusive: 'The archived log is not proven' };
+  const code = await reportVerdict(context, copy, words);
+  if (copy?.status?.phase === 'Passed') context.terminal.line('The archived log is proven.');
+  else if (copy !== undefined) suggestKeeping(context, copy);
+  return code;
 }

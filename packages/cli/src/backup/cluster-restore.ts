@@ -8,6 +8,7 @@ import {
   contentDirectory,
   contentFiles,
   isOfCluster,
+  logLimitMs,
   OpenedTarget,
   readManifest,
   releaseServerNames,
@@ -32,6 +33,8 @@ export interface ClusterRestoreFlags extends AccessFlags, AccountFlags {
   readonly replace?: boolean;
   readonly keepNodes?: boolean;
   readonly trial?: boolean;
+  /** `backup`, `end` or a time. */
+  readonly at?: string;
   /** False for `berth server add`, which takes these steps itself. */
   readonly nextSteps?: boolean;
 }
@@ -142,6 +145,8 @@ export async function restoreCluster(
   await withTarget(world, flags, async (target, temporary) => {
     const entries = (await target.entries()).filter(isOfCluster);
     const entry = chosenBackup(entries, backup, flags);
+    // It throws for a time before the backup.
+    logLimitMs({ at: flags.at, entry });
     const manifest = await readManifest(target.catalog, entry);
     if (!keepsNodes) for (const text of gapsOf(manifest, entry, entries)) terminal.error(`Warning: ${text}`);
     const { accounts, snapshot } = await steps.run(
@@ -170,7 +175,7 @@ export async function restoreCluster(
         ...releaseServerNames(name, values),
         ...revocations(values, flags.revoke ?? [], world.clock.wallMs()),
         ...restoredClusterChanges(
-          { target, entry, manifest, keepsNodes, isTrial: flags.trial === true, world, note },
+          { target, entry, entries, at: flags.at, manifest, keepsNodes, isTrial: flags.trial === true, world, note },
           values,
         ),
       ],

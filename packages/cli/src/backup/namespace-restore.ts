@@ -41,6 +41,8 @@ export interface NamespaceRestoreFlags extends ContentFlags {
   readonly target: string;
   readonly into?: string;
   readonly replace?: boolean;
+  /** `backup`, `end` or a time. */
+  readonly at?: string;
   readonly skipMissing?: boolean;
   readonly yes?: boolean;
   readonly accept?: readonly string[];
@@ -86,9 +88,9 @@ export async function restoreNamespace(
 }
 
 function readContents(client: ApiClient, backup: string, flags: NamespaceRestoreFlags): Promise<BackupContents> {
-  const { as, claim, namespace = client.namespace, into = namespace, replace, target } = flags;
+  const { as, at, claim, namespace = client.namespace, into = namespace, replace, target } = flags;
   const path = `${storedPath(namespace, backup)}/restore`;
-  return client.json({ method: 'POST', path, query: { target, into, claim, as, replace } });
+  return client.json({ method: 'POST', path, query: { target, into, claim, as, at, replace } });
 }
 
 async function restoreContents(
@@ -131,6 +133,7 @@ async function restoreContents(
     return 0;
   }
   for (const warning of dataWarnings(contents, planned, into, flags)) terminal.line(`Warning: ${warning}`);
+  for (const line of logLines(contents, planned, flags)) terminal.line(line);
   const written = planned.restorations.map(({ past }) => past);
   const copy = { source: namespace, into, isIsolated: flags.isolate === true };
   for (const line of into === namespace ? [] : copyLines(written, copy)) terminal.line(line);
@@ -181,6 +184,25 @@ async function withIsolation(client: ApiClient, flags: NamespaceRestoreFlags): P
   if (into !== namespace) return { ...flags, isolate: flags.isolate !== false || (await isIsolatedCopy(client, into)) };
   if (flags.isolate) throw new Error(`--isolate is for a copy: name another namespace than ${namespace} with --into`);
   return flags;
+}
+
+/** Says whether PostgreSQL gets the commits since the backup. */
+function logLines(
+  { logs = {} }: BackupContents,
+  planned: RestorePlan,
+  { at, claim }: NamespaceRestoreFlags,
+): readonly string[] {
+  const names = [...planned.replaced.keys(), ...planned.filled].map(({ past }) => claim ?? past.metadata.name);
+  const own = names.filter((name) => Object.hasOwn(logs, name));
+  if (own.length === 0 || at === 'backup') return [];
+  if (!own.some((name) => logs[name]))
+    return [
+      'PostgreSQL returns to the time of the backup. With --at end or --at TIME, it also gets its later commits.',
+    ];
+  const end = at === undefined || at === 'end' ? 'until the end of its archived log' : `from before ${at}`;
+  return [
+    `PostgreSQL also gets the commits ${end}, and all other data is from the backup. --at backup leaves them out.`,
+  ];
 }
 
 function dataWarnings(

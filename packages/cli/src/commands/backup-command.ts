@@ -10,6 +10,7 @@ import type { OutputFlags } from '../terminal/list-output.ts';
 import { collected, seconds, single, wholeNumber } from './flag-values.ts';
 import { withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
+import { logEndFlag } from './time-flags.ts';
 
 const backups = () => import('../backup/backups.ts');
 const targets = () => import('../backup/targets.ts');
@@ -171,6 +172,11 @@ function restoreCommand(restore: Command, { terminal, withClient, world }: Objec
     .option(
       '--replace',
       'overwrite existing objects and the data of existing claims; with --from, move the existing server data aside',
+    )
+    .option(
+      '--at <moment>',
+      "how far PostgreSQL's log continues the backup: backup, end or a time; default: end for the newest backup of lost data",
+      logEndFlag,
     )
     .option('--skip-missing', 'continue although the data of some claims is not in the backup')
     .option('--target <name>', 'backup target to use', 'default')

@@ -25,11 +25,12 @@ import {
 import { stackMoveCommands } from './stack-move-commands.ts';
 import { stackProtectCommand } from './stack-protect-command.ts';
 import { stackServiceCommands, withCopyFlag } from './stack-service-commands.ts';
-import { withTimeFlags } from './time-flags.ts';
+import { momentFlag, withTimeFlags } from './time-flags.ts';
 
 interface RollbackFlags extends WaitFlags {
   readonly data: boolean;
   readonly before?: number;
+  readonly at?: number;
   readonly volume?: readonly string[];
   readonly dryRun: boolean;
   readonly verbose: boolean;
@@ -206,6 +207,11 @@ function addReleases(stack: Command, withStack: WithStack): void {
       wholeNumber,
     )
     .option(
+      '--at <time>',
+      'with --data, return to this moment instead, e.g. 14:03:20, 10m or "2026-03-29 02:13"',
+      momentFlag,
+    )
+    .option(
       '--volume <name>',
       'with --data, return only this volume or directory of the file; may be repeated',
       collected,
@@ -218,8 +224,11 @@ function addReleases(stack: Command, withStack: WithStack): void {
       withStack(name, flags, async (context) => {
         const isBrief = context.terminal.isInteractive && !flags.verbose;
         const options = { ...flags, number, isBrief, timeoutSeconds: flags.timeout };
+        if (flags.at !== undefined && flags.before !== undefined)
+          throw new Error('expected --at or --before, not both');
         if (flags.data) return (await import('../stack/data-rollback.ts')).rollBackData(context, options);
         if (flags.before !== undefined) throw new Error('--before chooses snapshots, so it needs --data');
+        if (flags.at !== undefined) throw new Error('--at chooses the moment of the data, so it needs --data');
         if (flags.volume !== undefined) throw new Error('--volume chooses the data that returns, so it needs --data');
         return (await import('../stack/stack-rollback.ts')).rollBackStack(context, options);
       }),

@@ -11,6 +11,7 @@ import {
   withTimeoutFlag,
   withWaitFlags,
 } from './stack-flags.ts';
+import { momentFlag } from './time-flags.ts';
 
 type Flags<Action extends (...args: never[]) => unknown, At extends number> = NamespaceFlags & Parameters<Action>[At];
 type Copies = typeof import('../stack/stack-copies.ts');
@@ -53,7 +54,8 @@ export function stackCopyCommands(stack: Command, withStack: WithStack): void {
     .description(
       'start a sealed copy of the stack on earlier data for a day, for exec, cp and port-forward with --copy',
     )
-    .option('--backup <name>', 'the data of this backup')
+    .option('--at <time>', 'the data of this moment, e.g. 14:03:20, 10m or "2026-03-29 02:13"', momentFlag)
+    .option('--backup <name>', 'the data of this backup; with --at, PostgreSQL continues from there')
     .option('--target <name>', 'with --backup: its target; default: default')
     .option('--before <release>', 'the snapshots from before this release', wholeNumber)
     .option('--set-aside', 'the data that the last rollback, restore, import or failover has set aside')

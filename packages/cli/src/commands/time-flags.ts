@@ -17,3 +17,15 @@ function rangeTime(text: string): string {
   if (/^\d{4}-\d\d-\d\d$/.test(text)) return pointInTimeFlag(`${text} 00:00`);
   throw new InvalidArgumentError(`expected a time such as 2h, 02:13 or "2026-03-29 02:13", got "${text}"`);
 }
+
+/** The parser of `--at` for the data of a stack. It takes the times of `--since`, and gives milliseconds. */
+export function momentFlag(text: string): number {
+  const time = rangeTime(text);
+  const agoMs = parseDurationMs(time);
+  return Math.floor(agoMs === undefined ? Date.parse(time) : Date.now() - agoMs);
+}
+
+/** The parser of `--at` for the restore of a backup. */
+export function logEndFlag(text: string): string {
+  return text === 'backup' || text === 'end' ? text : new Date(momentFlag(text)).toISOString();
+}

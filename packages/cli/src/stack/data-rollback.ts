@@ -16,6 +16,7 @@ import {
 } from '@berth/stack';
 import { itemsOf } from '../volume/volume-access.ts';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
+import { momentOfRestore, planMomentRollback } from './moment-rollback.ts';
 import { release } from './release.ts';
 import { ReviewDialogue } from './review-dialogue.ts';
 import {
@@ -33,6 +34,8 @@ import { type RollbackOptions, reviewRollback } from './stack-rollback.ts';
 interface DataRollbackOptions extends RollbackOptions, SetChoice {
   /** Default: all volumes of the snapshots. */
   readonly volume?: readonly string[] | undefined;
+  /** The moment to return to, instead of the snapshots of a release. */
+  readonly at?: number | undefined;
 }
 
 /** `berth stack rollback --data`. The cluster switches the volumes, writes the release, and only then unlocks them. */
@@ -55,6 +58,9 @@ async function planDataRollback(
   const { terminal } = context;
   const releases = await stackReleases(context, { dryRun: true });
   const interrupted = await interruptedRestore(context, releases);
+  const atMs = options.at ?? (options.before === undefined ? interrupted && momentOfRestore(interrupted) : undefined);
+  if (atMs !== undefined)
+    return await planMomentRollback(context, { ...options, atMs, interrupted, releases }, dialogue);
   const set = await chosenSet(context, releases, options, interrupted);
   const whole = await rollbackData(context, releases, set);
   const { chosen: data, kept } = withChosenVolumes(context, whole, options.volume);

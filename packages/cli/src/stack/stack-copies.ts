@@ -6,12 +6,15 @@ import {
   createCopy,
   hasNamespace,
   missingStack,
+  partsAt,
   removeCopy,
   stackCommandLine,
   stackCopies,
   stackCopyPath,
 } from '@berth/stack';
+import { localTime } from '../client/point-in-time.ts';
 import { confirmed } from '../terminal/confirmation.ts';
+import { showingPresentVolumes } from '../volume/volume-names.ts';
 import { followCopy, reportVerdict } from './copy-display.ts';
 import { deployedServices } from './deployed-services.ts';
 import { namespaceOf, type StackContext } from './stack-context.ts';
@@ -62,6 +65,7 @@ export async function startCopy(context: StackContext, options: CopyOptions): Pr
 }
 
 interface OpenFlags {
+  readonly at?: number;
   readonly backup?: string;
   readonly target?: string;
   readonly before?: number;
@@ -73,12 +77,16 @@ interface OpenFlags {
 export async function openPast(given: StackContext, flags: OpenFlags): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
   const { stack, terminal } = context;
-  const { backup, before, setAside, target, timeout } = flags;
-  if ([backup, before, setAside].filter((each) => each !== undefined).length !== 1)
-    throw new Error('expected exactly one of --backup NAME, --before RELEASE and --set-aside');
+  const { at, backup, before, setAside, target, timeout } = flags;
+  if ([backup ?? at, before, setAside].filter((each) => each !== undefined).length !== 1)
+    throw new Error('expected exactly one of --at TIME, --backup NAME, --before RELEASE and --set-aside');
   if (target !== undefined && backup === undefined) throw new Error('--target belongs to --backup');
   if (!(await hasNamespace(context))) throw missingStack(context);
+  // The leader chooses again. This gives a refusal at once, and in local time.
+  if (at !== undefined && backup === undefined)
+    await showingPresentVolumes(context, context.namespace, () => partsAt(context, { atMs: at, format: localTime }));
   const data = {
+    ...(at !== undefined && { at: new Date(at).toISOString() }),
     ...(backup && { backup }),
     ...(target && { target }),
     ...(before !== undefined && { beforeRelease: before }),
@@ -86,11 +94,10 @@ export async function openPast(given: StackContext, flags: OpenFlags): Promise<n
   };
   const first = await startCopy(context, { purpose: 'Inspection', data, timeoutSeconds: Math.ceil(timeout) });
   const { name } = first.metadata;
-  const moment = backup
-    ? `the backup ${backup}`
-    : before
-      ? `the data from before release ${before}`
-      : 'the data that was set aside';
+  const moment =
+    (at !== undefined && `the data of ${localTime(at)}`) ||
+    (backup && `the backup ${backup}`) ||
+    (before ? `the data from before release ${before}` : 'the data that was set aside');
   terminal.line(`Opening ${moment} in ${name}, a sealed copy of ${stack}`);
   const copy = await followCopy(context, first, 'The copy is deleted.');
   const code = await reportVerdict(context, copy, {

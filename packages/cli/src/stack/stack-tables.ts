@@ -19,19 +19,21 @@ import {
   selectorOf,
   serviceStatus,
   stackCopies,
+  stackParts,
 } from '@berth/stack';
 import { isForbidden } from '../image/node-images.ts';
 import { type ListFlags, type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { cellText, plainText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
+import { archiveLines } from './archive-report.ts';
 import { missingBackupLines } from './backup-warning.ts';
 import { deployedServices } from './deployed-services.ts';
 import { restoreNotes, visibleRestores } from './restore-notes.ts';
 import { portRanges } from './rollout-report.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { shownCopyName } from './stack-copies.ts';
-import { optionalSurvival, protectionHint, survivalLines } from './survival-report.ts';
+import { optional, optionalSurvival, protectionHint, survivalLines } from './survival-report.ts';
 
 type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
 
@@ -120,9 +122,10 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
   // These two come last, because a slow response delays those behind it.
   const unprotected = output === 'json' || context.isCopy ? [] : missingBackupLines(context);
   const asked = context.isCopy ? undefined : optionalSurvival(context);
+  const archived = context.isCopy ? undefined : optional(stackParts(context));
   const [services, releases = [], published, restores] = await reads;
   const items = [...services].map(([name, live]) => serviceItem(name, live, published, world.clock.wallMs()));
-  if (output === 'json') printJson(terminal, { items, survival: await asked?.() });
+  if (output === 'json') printJson(terminal, { items, survival: await asked?.(), earlierData: await archived?.() });
   else for (const line of serviceTables(items, world.clock.wallMs())) terminal.line(line);
   const release = currentRelease(releases);
   const isActive = release !== undefined && !isReleaseFinished(release);
@@ -148,6 +151,11 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
   const survival = output === 'json' ? undefined : await asked?.();
   for (const line of survival ? ['', ...survivalLines(survival), ...protectionHint(survival)] : [])
     terminal.error(line);
+  const earlier = output === 'json' ? [] : archiveLines(context, (await archived?.()) ?? []);
+  if (earlier.length > 0)
+    await showingPresentVolumes(context, context.namespace, async (shown) => {
+      for (const line of ['', ...earlier]) shown.error(line);
+    });
   return isWorking(items, release) ? 0 : 1;
 }
 

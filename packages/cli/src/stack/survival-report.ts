@@ -25,10 +25,15 @@ export async function readSurvival({ client, namespace, stack }: StackPlace): Pr
   return (await client.json<StackSurvivalList>({ path: survivalPath(namespace), query: { stack } })).items[0];
 }
 
-/** Asks at once. The result is undefined if the server does not answer in time, denies the request, or is of a release before 0.6.0. */
-export function optionalSurvival(place: StackPlace): () => Promise<StackSurvival | undefined> {
-  const asked = readSurvival(place).catch(() => undefined);
+/** The result is undefined if the server does not answer in time, denies the request, or does not know it. */
+export function optional<T>(request: Promise<T>): () => Promise<T | undefined> {
+  const asked = request.catch(() => undefined);
   return () => Promise.race([asked, sleep(optionalMs, undefined, { ref: false })]);
+}
+
+/** Asks at once. */
+export function optionalSurvival(place: StackPlace): () => Promise<StackSurvival | undefined> {
+  return optional(readSurvival(place));
 }
 
 /** One line for each different outcome. */

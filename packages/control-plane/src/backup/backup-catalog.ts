@@ -115,8 +115,11 @@ export function catalogUrl(targetUrl: string): string {
   return `${targetUrl.replace(/\/+$/, '')}/cluster`;
 }
 
-export function volumesUrl(targetUrl: string, namespace: string): string {
-  return `${targetUrl.replace(/\/+$/, '')}/volumes/${namespace}`;
+export type RepositoryContent = 'volumes' | 'log';
+
+/** The name of a namespace has no dot. The log has its own repository, so that it never waits for the removal of a backup. */
+export function volumesUrl(targetUrl: string, namespace: string, content: RepositoryContent = 'volumes'): string {
+  return `${targetUrl.replace(/\/+$/, '')}/volumes/${namespace}${content === 'log' ? '.log' : ''}`;
 }
 
 export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'superseded' | 'target' | 'time'>): readonly string[] {

@@ -10,6 +10,7 @@ import {
   resources,
   type Secret,
   type Stored,
+  volumeAccess,
 } from '@berth/api';
 import {
   type BackupContents,
@@ -19,6 +20,7 @@ import {
   type RestoreSource,
   restoreFromAnnotation,
 } from '@berth/api/backup';
+import type { LogRecovery } from '@berth/api/databases';
 import type { ListObjects } from '@berth/api/health';
 import { claimsSharingCopies, claimsToBackUp, claimUsers, type SavedGroup, savedGroups } from '@berth/controllers';
 import type { Requester } from '@berth/registry';
@@ -43,6 +45,7 @@ import {
   withOwnHostDirectories,
   withoutKeptDirectories,
 } from './host-directory-copies.ts';
+import { logBasesOf, logLimitMs, logRecovery } from './log-choice.ts';
 import { savedContents } from './manifest-volumes.ts';
 import type { OpenedTarget } from './opened-target.ts';
 import { deniedStatuses } from './saved-status.ts';
@@ -60,6 +63,9 @@ export interface ContentsRequest {
   readonly claim: { readonly from: string; readonly to: string } | undefined;
   /** Signs the sources for the claims that exist now. */
   readonly replaces: boolean;
+  /** How far PostgreSQL's archived log continues the backup, and the backups that the user sees. */
+  readonly at?: string | undefined;
+  readonly entries?: readonly CatalogEntry[];
   readonly authorize: Authorize;
   readonly requester: Requester;
   readonly isAdministrator: boolean;
@@ -97,11 +103,12 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
   const usedWith = (volume: SavedVolume) => companions?.get(volume.claim);
   const groupOf = companions && placementGroups(request, saved);
   const groupId = unfinishedGroup(kept, entry.uid) ?? world.random.uuid();
+  const logs = logRecoveries(request, volumes);
   const sources = volumes.map((volume) => {
     const name = claim?.to ?? volume.claim;
     const present = request.replaces ? cache.of(resources.persistentVolumeClaims).get(`${into}/${name}`) : undefined;
     const destination = { id: world.random.uuid(), groupId, into, claim: name, replaces: present?.metadata.uid ?? '' };
-    const others = { usedWith: present && usedWith(volume), ...groupOf?.(volume) };
+    const others = { usedWith: present && usedWith(volume), ...groupOf?.(volume), log: logs.get(volume.claim) };
     return [
       volume.claim,
       namespaceUid === undefined ? '' : signedSource(target, entry, volume, { ...destination, namespaceUid }, others),
@@ -124,7 +131,30 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
     ),
     omissions: storedOmissions(manifest, namespace, saved.objects),
     contents: savedContents(data.volumes),
+    logs: Object.fromEntries([...logs].map(([name, log]) => [name, log !== undefined])),
   };
+}
+
+/** By each claim whose backup the archived log can continue: what its restore adds to the backup. */
+function logRecoveries(
+  { at, claim, context, entries = [], entry, into, manifest, namespace }: ContentsRequest,
+  volumes: readonly SavedVolume[],
+): ReadonlyMap<string, LogRecovery | undefined> {
+  const { cache } = context.dependencies;
+  const wish = { at, entries, entry, manifest };
+  const logged = volumes.filter((volume) => logBasesOf(volume, manifest).length > 0);
+  if (logLimitMs(wish) !== undefined && logged.length === 0)
+    throw new Error(`the backup ${entry.name} has no PostgreSQL whose log was archived, so it has only its own moment`);
+  const living = claimsToBackUp(cache, into)
+    .filter(({ nodeName, volume }) => cache.of(resources.nodes).get(nodeName) && !volumeAccess(volume).restore)
+    .map((each) => each.claim.metadata.name);
+  const isInPlace = into === namespace && claim?.from === claim?.to;
+  return new Map(
+    logged.map((volume) => [
+      volume.claim,
+      logRecovery(wish, volume, { isLost: isInPlace && !living.includes(volume.claim) }),
+    ]),
+  );
 }
 
 /** Changes the saved claims that wait for a deleted backup, because they would wait forever. */
@@ -203,7 +233,11 @@ export function signedSource(
     namespaceUid,
     replaces,
   }: Readonly<Record<'claim' | 'groupId' | 'id' | 'into' | 'namespaceUid' | 'replaces', string>>,
-  { usedWith, ...group }: SavedGroup & { readonly usedWith?: readonly string[] | undefined },
+  {
+    log,
+    usedWith,
+    ...group
+  }: SavedGroup & { readonly usedWith?: readonly string[] | undefined; readonly log?: LogRecovery | undefined },
 ): string {
   const { bytes, directory, hostDirectories, namespace, snapshot } = volume;
   const host = hostDirectories && { hostDirectories, groupId };
@@ -218,6 +252,7 @@ export function signedSource(
     bytes,
     replaces,
     ...host,
+    ...(log && { log }),
   };
   return JSON.stringify({
     ...source,

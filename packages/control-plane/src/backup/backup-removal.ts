@@ -13,6 +13,8 @@ import type { ObjectCache } from '@berth/registry';
 import type { Snapshot } from '@berth/restic';
 import { type CatalogEntry, isOfCluster, type Manifest, readManifest } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
+import { logBasesOf } from './log-choice.ts';
+import { expireLog } from './log-expiry.ts';
 import { storedData } from './manifest-volumes.ts';
 import type { OpenedTarget } from './opened-target.ts';
 import { requireOwnership } from './target-owners.ts';
@@ -54,10 +56,12 @@ export async function removeBackups(
 ): Promise<void> {
   if (removed.length === 0) return;
   const { cache, world } = context.dependencies;
-  const namespaces = new Set<string>();
+  const [namespaces, logged] = [new Set<string>(), new Set<string>()];
   for (const entry of removed) {
     const { images = [], volumes } = await readManifest(target.catalog, entry);
     for (const { namespace } of [...volumes, ...images]) namespaces.add(namespace);
+    for (const volume of volumes)
+      if (logBasesOf(volume, { volumes: [volume] }).length > 0) logged.add(volume.namespace);
   }
   const entries = await context.exclusively(target.catalog.access.url, async () => {
     await requireOwnership(context, target);
@@ -91,6 +95,10 @@ export async function removeBackups(
       })
       .catch((error: unknown) => failures.push(error));
   }
+  for (const namespace of logged)
+    await expireLog(context, target, { namespace, entries, isBusy: isBusy(namespace) }).catch((error: unknown) =>
+      failures.push(error),
+    );
   if (failures.length > 0) throw failures[0];
 }
 

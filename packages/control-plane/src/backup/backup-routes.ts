@@ -155,9 +155,9 @@ function described({ isAdministrator, namespace = '' }: Call, entry: CatalogEntr
   return { ...stored, volumes: 0, inconsistentVolumes: inconsistentByNamespace?.get(namespace) ?? 0, bytes: 0 };
 }
 
-async function findEntry(call: Call): Promise<CatalogEntry> {
+async function findEntry(call: Call, listed?: readonly CatalogEntry[]): Promise<CatalogEntry> {
   const writer = await ownWriter(call.context);
-  const named = (await visibleEntries(call))
+  const named = (listed ?? (await visibleEntries(call)))
     .filter((each) => hasBackupName(each, call.name))
     .toSorted((a, b) => Number(isWrittenBy(a.writer, writer)) - Number(isWrittenBy(b.writer, writer)));
   const ofCluster = named.findLast(isOfCluster);
@@ -196,13 +196,14 @@ async function contents(call: Call): Promise<unknown> {
       'Forbidden',
       `user ${JSON.stringify(requester.user)} may not restore backups into the namespace ${into}`,
     );
-  const entry = await findEntry(call);
+  const entries = await visibleEntries(call);
+  const entry = await findEntry(call, entries);
   const from = queryText(query, 'claim');
   const claim = from === undefined ? undefined : { from, to: queryText(query, 'as') ?? from };
   const replaces = queryFlag(query, 'replace') === true;
   const request = { ...call, entry, manifest: await manifestFor(call, entry), namespace, into, claim, replaces };
   if (queryFlag(query, 'images') === true) return await restoreImages(request);
-  const saved = await backupContents(request);
+  const saved = await backupContents({ ...request, entries, at: queryText(query, 'at') });
   const { images, withheld } = await imagesToRestore(request);
   return {
     ...saved,

@@ -33,6 +33,7 @@ import type { CatalogEntry, Manifest } from './backup-catalog.ts';
 import { signedSource } from './backup-contents.ts';
 import { missingImageText } from './backup-images.ts';
 import { restoredImage } from './image-restore.ts';
+import { logRecovery } from './log-choice.ts';
 import type { OpenedTarget } from './opened-target.ts';
 import { withoutDeletion } from './saved-objects.ts';
 
@@ -43,6 +44,9 @@ export interface ClusterRestore {
   readonly manifest: Manifest;
   /** The nodes still exist, with their volumes and containers. */
   readonly keepsNodes: boolean;
+  /** How far PostgreSQL's archived log continues the backup, and all backups of the cluster. */
+  readonly at?: string | undefined;
+  readonly entries?: readonly CatalogEntry[];
   /** The original cluster still runs. */
   readonly isTrial?: boolean;
   readonly world: Pick<World, 'clock' | 'random'>;
@@ -141,7 +145,7 @@ function removeNodes(state: StateChanges, { world }: ClusterRestore): void {
 
 /** Each claim gets a new volume on the node of its first pod, which is filled before that pod starts. */
 function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: string): void {
-  const { entry, manifest, note, world } = restore;
+  const { at, entries = [], entry, manifest, note, world } = restore;
   const target = restore.target.named(targetName);
   const groupOf = savedGroups((kind) => state.list(kind), manifest.volumes);
   const groupId = world.random.uuid();
@@ -189,10 +193,11 @@ function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: 
       namespaceUid: manifest.namespaces[namespace] ?? '',
       replaces: '',
     };
+    const log = saved && logRecovery({ at, entries, entry, manifest }, saved, { isLost: true });
     const source =
       saved === undefined
         ? claim.metadata.annotations?.[restoreFromAnnotation]
-        : signedSource(target, entry, saved, destination, groupOf(saved));
+        : signedSource(target, entry, saved, destination, { ...groupOf(saved), log });
     const annotations = {
       ...withoutVolumeState(claim.metadata.annotations),
       ...(source && { [restoreFromAnnotation]: source }),

@@ -19,6 +19,7 @@ import {
   catalogUrl,
   entriesOf,
   ownersOf,
+  type RepositoryContent,
   type SavedVolume,
   volumesUrl,
 } from './backup-catalog.ts';
@@ -90,11 +91,11 @@ export class OpenedTarget {
     return { entries: entriesOf(snapshots, this.name), owners: ownersOf(snapshots) };
   }
 
-  /** The repository of a namespace's volumes, opened with the target's password. */
-  volumes(namespace: string): Repository {
+  /** The repository of a namespace's volumes, or of their archived log, opened with the target's password. */
+  volumes(namespace: string, content: RepositoryContent = 'volumes'): Repository {
     return new Repository(
       this.#host,
-      { ...this.access, url: volumesUrl(this.access.url, namespace) },
+      { ...this.access, url: volumesUrl(this.access.url, namespace, content) },
       this.#signal,
       this.reserve,
     );
@@ -104,10 +105,10 @@ export class OpenedTarget {
    * What a node gets: a second password, which opens the volumes of this namespace and nothing else. If the target has
    * keys for nodes, it gets only those.
    */
-  nodeAccess(namespace: string): RepositoryAccess {
+  nodeAccess(namespace: string, content: RepositoryContent = 'volumes'): RepositoryAccess {
     const { nodeAccessKeyId, nodeSecretAccessKey = '', ...common } = this.access.credentials;
     const keys = nodeAccessKeyId && { accessKeyId: nodeAccessKeyId, secretAccessKey: nodeSecretAccessKey };
-    const { url } = this.volumes(namespace).access;
+    const { url } = this.volumes(namespace, content).access;
     return { url, password: this.#digest(['volumes', namespace]), credentials: { ...common, ...keys } };
   }
 
@@ -134,11 +135,13 @@ export class OpenedTarget {
   }
 
   /** Checks the repository of a namespace's volumes. Creates it, or adds the nodes' password, if necessary. */
-  async prepareVolumes(namespace: string): Promise<void> {
-    const forNodes = this.nodeAccess(namespace);
-    const own = this.volumes(namespace);
+  async prepareVolumes(namespace: string, content: RepositoryContent = 'volumes'): Promise<void> {
+    const forNodes = this.nodeAccess(namespace, content);
+    const own = this.volumes(namespace, content);
     try {
-      await new Repository(this.#host, forNodes, this.#signal).check();
+      const repository = new Repository(this.#host, forNodes, this.#signal);
+      // Nodes keep writing to the repository of a log, which would fail a check.
+      await (content === 'log' ? repository.id() : repository.check());
     } catch (error) {
       if (!(error instanceof ResticError) || !['no-repository', 'wrong-password'].includes(error.failure)) throw error;
       if (error.failure === 'no-repository') await own.create();
@@ -177,6 +180,7 @@ export class OpenedTarget {
       replaces,
       // A server of 0.3.0 computes another signature, so it refuses a source whose directories it would ignore.
       ...(source.hostDirectories ? [JSON.stringify([source.groupId, source.hostDirectories])] : []),
+      ...(source.log ? [source.log] : []),
     ]);
   }
 

@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import { ApiError, type HostRestore, nodeTaskPath, type Stored, unauthorized } from '@berth/api';
+import { ApiError, type HostRestore, nodeTaskPath, resources, type Stored, unauthorized } from '@berth/api';
 import type { Restore } from '@berth/api/backup';
 import type { VolumeTask } from '@berth/restic';
 import { messageOf } from '@berth/world';
@@ -10,6 +10,7 @@ import type { BackupContext } from './backup-context.ts';
 import { withHostRules } from './backup-omissions.ts';
 import { admittedBackup, requireHostAccess } from './host-directory-access.ts';
 import { admittedSnapshot, localRestoreTask } from './local-tasks.ts';
+import { LogAccesses } from './log-access.ts';
 import { findTarget } from './opened-target.ts';
 import { resticTaskSources } from './restic-task-sources.ts';
 import { taskOwner } from './task-owner.ts';
@@ -30,7 +31,8 @@ export async function taskWithCredentials(context: BackupContext, nodeName: stri
           return await localRestoreTask(context, object as Stored<Restore>, { ...assigned, task });
         const target = context.open(findTarget(cache, task.repository.target), AbortSignal.abort());
         const repository = target.nodeAccess(task.repository.namespace);
-        if (task.kind === 'backup') return { ...(await admittedBackup(context, task)), repository };
+        if (task.kind === 'backup')
+          return { ...(await admittedBackup(context, task)), repository, target: target.name };
         const { claim = '', namespace = '' } = claimOf(object, assigned) ?? {};
         const copies = (task as { readonly host?: HostRestore }).host?.copies ?? [];
         await requireHostAccess(
@@ -38,7 +40,11 @@ export async function taskWithCredentials(context: BackupContext, nodeName: stri
           { claim, namespace },
           copies.map(({ path }) => path),
         );
-        return { ...withHostRules(cache, namespace, task), repository, owner: taskOwner(context, namespace) };
+        const admitted = { ...withHostRules(cache, namespace, task), repository, owner: taskOwner(context, namespace) };
+        if (task.kind !== 'stage' || task.log === undefined) return admitted as VolumeTask;
+        const intoUid = cache.of(resources.namespaces).get(namespace)?.metadata.uid ?? '';
+        const access = { repository: target.nodeAccess(task.repository.namespace, 'log'), intoUid };
+        return { ...admitted, log: { ...task.log, access } } as VolumeTask;
       } catch (error) {
         throw new ApiError('Conflict', messageOf(error));
       }
@@ -48,6 +54,7 @@ export async function taskWithCredentials(context: BackupContext, nodeName: stri
 
 /** Agents store their sections on disk, so they fetch the credentials of a task here and keep them in memory. */
 export function nodeTaskRoute(app: FastifyInstance, context: BackupContext, authenticate: Authenticate): void {
+  const logs = new LogAccesses(context);
   app.get<{ Params: { readonly task: string } }>(`${nodeTaskPath}:task`, async (request) => {
     const socket = request.raw.socket as TLSSocket;
     const requester = await authenticate({ socket, authorization: request.headers.authorization, path: request.url });
@@ -55,7 +62,9 @@ export function nodeTaskRoute(app: FastifyInstance, context: BackupContext, auth
     if (identity?.kind !== 'node') throw unauthorized();
     const { task: id } = request.params;
     return (
-      (await admittedSnapshot(context, identity.name, id)) ?? (await taskWithCredentials(context, identity.name, id))
+      (await logs.of(identity.name, id)) ??
+      (await admittedSnapshot(context, identity.name, id)) ??
+      (await taskWithCredentials(context, identity.name, id))
     );
   });
 }

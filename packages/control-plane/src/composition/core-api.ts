@@ -23,6 +23,7 @@ import { siteNetworkRoute } from '../overlay/site-network-route.ts';
 import { policyRoutes } from '../policy/policy-routes.ts';
 import { sealRoute } from '../policy/seal-route.ts';
 import { type ApiServer, createApiServer } from '../rest/api-server.ts';
+import { archiveRoute } from '../rest/archive-route.ts';
 import type { ExportedTimings } from '../rest/export/export-format.ts';
 import { exportRoutes, type Planner } from '../rest/export/export-routes.ts';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
@@ -166,6 +167,7 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
   const questions = new PlacementQuestions({ cache, schedulers, timers, podFailures: core.podFailures });
   placementRoutes(app, server, questions);
   survivalRoute(app, server, { questions, monitor, isSimulated: ports.network !== undefined });
+  archiveRoute(app, server, ports.feeds?.reports);
   exportRoutes(app, server, { ...ports, settings: core.settings, caBundle: core.signer.trusted }, ports.planner);
   app.get('/metrics', async (_request, reply) => reply.type(metrics.contentType).send(await metrics.metrics()));
 }

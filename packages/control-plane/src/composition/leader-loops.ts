@@ -4,6 +4,7 @@ import type { Fence } from '@berth/store';
 import { CertificateManager } from '../acme/certificate-manager.ts';
 import type { BackupContext } from '../backup/backup-context.ts';
 import { imageBackupReader } from '../backup/backup-images.ts';
+import { keepUpLogs } from '../backup/log-upkeep.ts';
 import { apiServerAddresses } from '../cluster/server-list.ts';
 import { ImageCopier } from '../images/image-copier.ts';
 import { CrashRecord } from '../loops/crash-record.ts';
@@ -55,6 +56,7 @@ function leaderTasks(
     (fence) => afterTrial(cache, () => new CertificateManager({ ...shared, reports, fence })),
     (fence) => reclaimSnapshots({ ...shared, reports }, fence),
     (fence) => startTargetTasks(backups, fence),
+    () => keepUpLogs(backups, reports),
     (fence) => new ImageCopier({ ...shared, reports, readBackup: imageBackupReader(backups), fence }),
     (fence) =>
       afterTrial(cache, () =>

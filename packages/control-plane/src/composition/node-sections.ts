@@ -1,4 +1,5 @@
 import { routeCompiler } from '@berth/controllers';
+import { archiveProvider } from '../archive/archive-provider.ts';
 import { drillProvider } from '../drill/drill-provider.ts';
 import { imageProvider } from '../images/image-section.ts';
 import { proxyProvider } from '../ingress/proxy-provider.ts';
@@ -24,6 +25,7 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   volumeTaskProvider,
   directoryProvider,
   fileSystemProvider,
+  archiveProvider,
   imageProvider,
   proxyProvider(routeCompiler),
   publicDnsProvider,

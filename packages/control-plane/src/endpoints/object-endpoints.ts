@@ -205,6 +205,19 @@ export const placementEndpoints: EndpointGroup = {
       response: json('StackSurvivalList'),
     },
     {
+      id: 'getStackArchive',
+      method: 'GET',
+      path: '/archives/{namespace}',
+      summary: 'States [how far back](point-in-time-recovery.md) the volumes of stacks can go.',
+      callers: { kind: 'objects', permission: '`list` on `pods` and `persistentvolumeclaims`' },
+      stability: 'internal',
+      parameters: {
+        namespace: { description: 'The namespace of the stacks.' },
+        stack: { description: 'Selects one stack.' },
+      },
+      response: json(),
+    },
+    {
       ...administered,
       id: 'getRebalancing',
       method: 'GET',

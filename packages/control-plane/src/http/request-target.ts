@@ -112,7 +112,7 @@ function explainedPod(path: string): Access | undefined {
 
 /** A user who may list the pods of a namespace sees their nodes already. */
 function judgedStacks(path: string): Access | undefined {
-  const [, namespace] = /^\/berth\/v1\/survival\/([-a-z0-9]+)\/?$/.exec(path) ?? [];
+  const [, namespace] = /^\/berth\/v1\/(?:survival|archives)\/([-a-z0-9]+)\/?$/.exec(path) ?? [];
   if (namespace === undefined) return undefined;
   return { verb: 'list', path, resource: { group: '', version: 'v1', plural: 'pods', namespace } };
 }

@@ -77,7 +77,7 @@ async function continueRelease(task: StackTask, metadata: Stored<StackRelease>['
     return await save(task, release, { ...status, phase: 'Failed', error, message: error, finishedAt });
   }
   const ports: Parameters<typeof carryOut>[0] = {
-    ...{ client: access, codec, namespace, stack: spec.stack, id: uid, world: task.world },
+    ...{ client: access, codec, namespace, stack: spec.stack, id: uid, name: release.metadata.name, world: task.world },
     timeoutSeconds: spec.timeoutSeconds,
     save: (next) => save(task, release, next),
     takeWarnings: () => warnings.splice(0),

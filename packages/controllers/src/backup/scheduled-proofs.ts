@@ -1,7 +1,7 @@
 import { isSealed, podTemplateHash, resources, type Stored } from '@berth/api';
 import { type Backup, isBackupFinished } from '@berth/api/backup';
-import { hasVerdict, stackLabel } from '@berth/api/stack';
-import type { Controller, View } from '../controller.ts';
+import { hasVerdict, logProofOf, type StackCopySpec, stackLabel } from '@berth/api/stack';
+import type { Controller, Plan, View } from '../controller.ts';
 import { compareAge, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 
@@ -36,6 +36,13 @@ export const scheduledProofController: Controller = {
       .list()
       .filter(({ spec }) => spec.purpose === 'Proof');
     if (backup === undefined || !proofs.every(hasVerdict)) return { writes: [] };
+    const nameOf = (stack: string): string => `${stack}-${podTemplateHash(backup.metadata.uid).slice(0, 6)}`;
+    for (const proof of proofs.filter(({ metadata, spec }) => metadata.name === nameOf(spec.stack))) {
+      const { namespace = '' } = proof.metadata;
+      const { name, ...spec } = logProofOf(proof) ?? {};
+      if (name !== undefined && view.of(stackCopies).get(`${namespace}/${name}`) === undefined)
+        return creation(namespace, name, spec as StackCopySpec);
+    }
     const next = savedStacks(backup, view).find(
       ({ namespace, stack }) =>
         !proofs.some(
@@ -47,14 +54,17 @@ export const scheduledProofController: Controller = {
     );
     if (next === undefined) return { writes: [] };
     const { namespace, stack } = next;
-    const { apiVersion, kind, resource } = stackCopies;
-    const name = `${stack}-${podTemplateHash(backup.metadata.uid).slice(0, 6)}`;
     const data = { backup: `${backup.metadata.name}@${backup.spec.scope.toLowerCase()}`, target: backup.spec.target };
-    const metadata = { namespace, name, labels: { [stackLabel]: stack } };
-    const object = { apiVersion, kind, metadata, spec: { ...start, stack, purpose: 'Proof', data } };
-    return { writes: [{ kind: 'create', resource, object }] };
+    return creation(namespace, nameOf(stack), { ...start, stack, purpose: 'Proof', data });
   },
 };
+
+function creation(namespace: string, name: string, spec: StackCopySpec): Plan {
+  const { apiVersion, kind, resource } = stackCopies;
+  const metadata = { namespace, name, labels: { [stackLabel]: spec.stack } };
+  const object = { apiVersion, kind, metadata, spec };
+  return { writes: [{ kind: 'create', resource, object }] };
+}
 
 /** The deployed stacks that had data when the backup began. */
 function savedStacks(

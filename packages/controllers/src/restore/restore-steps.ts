@@ -275,7 +275,7 @@ function release(run: Run): readonly Write[] {
     ...members.flatMap((member) =>
       isAdopted(member)
         ? `claim ${member.name} keeps its adopted directory`
-        : restoredDataLines(member.claim, member.state.hostDirectories),
+        : restoredDataLines(member.claim, member.state),
     ),
     ...missing.map((name) => `claim ${name} was deleted or lost its volume during the restore`),
   ];

@@ -1,9 +1,10 @@
-import { localVolumeDriver, resourceAmount, resources, switchReason, volumeAccess } from '@berth/api';
+import { given, localVolumeDriver, resourceAmount, resources, switchReason, volumeAccess } from '@berth/api';
 import { backupPauseSecondsOf } from '@berth/api/backup';
 import {
   awaitsClone,
   type CloneRecord,
   cloneRecordOf,
+  type MemberMoment,
   type SnapshotPart,
   snapshotResources,
   type TaskOwner,
@@ -25,6 +26,7 @@ export interface CloneSource {
   /** The capacity of the original volume; 0 if it is not known. */
   readonly sizeBytes: number;
   readonly parts?: readonly SnapshotPart[];
+  readonly moments?: readonly MemberMoment[];
   /** The directory is renamed instead. */
   readonly isTaken?: true;
 }
@@ -82,7 +84,7 @@ export function cloneOf(
   const source = { directory: from.directory, pauseSeconds: from.pauseSeconds };
   return {
     nodeName: from.nodeName,
-    task: { kind: 'clone', directory, source, owner, ...(from.parts && { parts: from.parts }) },
+    task: { kind: 'clone', directory, source, owner, ...given({ parts: from.parts, moments: from.moments }) },
   };
 }
 

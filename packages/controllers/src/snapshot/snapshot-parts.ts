@@ -13,9 +13,12 @@ import {
   type CloneRecord,
   type CloneTask,
   cloneRecordOf,
+  type MemberMoment,
   parseSnapshotGroup,
+  parseSnapshotMoments,
   type SnapshotPart,
   snapshotGroupAnnotation,
+  snapshotMomentsAnnotation,
   snapshotPartsDirectory,
   snapshotResources,
 } from '@berth/api/volume-copy';
@@ -27,7 +30,8 @@ import { type Content, contentOf, type Snapshot } from './snapshot-binding.ts';
 /** The source of a snapshot, with the other members of its group. A string says why they cannot be copied now. */
 export function groupSource({ metadata }: Snapshot, first: string, view: View): CloneSource | string {
   const source = claimSource(metadata.namespace, first, view);
-  const text = metadata.annotations?.[snapshotGroupAnnotation];
+  const isEarlier = metadata.annotations?.[snapshotMomentsAnnotation] !== undefined;
+  const text = metadata.annotations?.[snapshotGroupAnnotation] ?? (isEarlier ? '{}' : undefined);
   if (typeof source === 'string' || text === undefined) return source;
   const group = parseSnapshotGroup(text);
   if (group === undefined)
@@ -45,7 +49,24 @@ export function groupSource({ metadata }: Snapshot, first: string, view: View): 
   }
   // A release gives the limit of the pods that it is about to start.
   if (metadata.annotations?.[backupPauseAnnotation] !== undefined) pauseSeconds = backupPauseSecondsOf([{ metadata }]);
-  return { ...source, pauseSeconds, parts: [...parts.values()] };
+  const members = new Map([[first, source.directory]]);
+  for (const [name, part] of parts) members.set(name, 'path' in part ? part.path : part.directory);
+  const moments = memberMoments(metadata.annotations?.[snapshotMomentsAnnotation], members);
+  if (typeof moments === 'string') return moments;
+  return { ...source, pauseSeconds, parts: [...parts.values()], ...(moments.length > 0 && { moments }) };
+}
+
+/** A moment that is not understood must not give the present data instead. */
+function memberMoments(text = '{}', members: ReadonlyMap<string, string>): readonly MemberMoment[] | string {
+  const moments = parseSnapshotMoments(text);
+  if (moments === undefined || Object.keys(moments).some((part) => !members.has(part)))
+    return `${snapshotMomentsAnnotation} must have the form {"CLAIM": {"kind": "log", "timeMs": 0}} for members of the group, found ${text.slice(0, 200)}`;
+  return Object.entries(moments).map(([part, { kind, timeMs }]) => ({
+    kind,
+    timeMs,
+    part,
+    member: members.get(part) ?? '',
+  }));
 }
 
 interface SnapshotUse extends Readonly<Record<'claim' | 'name' | 'namespace' | 'nodeName', string>> {

@@ -3,9 +3,9 @@ import { text } from 'node:stream/consumers';
 import { savedHostDirectory } from '@berth/api/backup';
 import { isSnapshotDirectory } from '@berth/api/volume-copy';
 import type { HostCommands } from '../host/host-commands.ts';
+import { hostOutput } from '../host/host-output.ts';
 import { bindRealDirectory, copyArguments, requireWithoutLinks } from '../volume/file-system/tree-commands.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
-import { hostOutput } from './host-output.ts';
 
 interface SnapshotPorts {
   readonly commands: Pick<HostCommands, 'startOnHost'>;

@@ -5,8 +5,8 @@ import { pipeline } from 'node:stream/promises';
 import type { ArchiveTask } from '@berth/restic';
 import { KeyedMutex, messageOf, type Timers } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
+import { hostOutput } from '../host/host-output.ts';
 import type { VolumeCaptures } from '../volume/capture/volume-captures.ts';
-import { hostOutput } from './host-output.ts';
 
 interface ArchivePorts {
   readonly captures: Pick<VolumeCaptures, 'take'>;

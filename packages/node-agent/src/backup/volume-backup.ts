@@ -8,16 +8,17 @@ import {
   savedHostDirectory,
   targetLocation,
 } from '@berth/api/backup';
-import { fittingServers, savedServersLengthMax } from '@berth/api/databases';
+import { fittingServers, type SavedLogBase, savedServersLengthMax } from '@berth/api/databases';
 import { type CopiedVolume, type Repository, ResticError, type VolumeTask } from '@berth/restic';
 import { messageOf } from '@berth/world';
+import type { DataArchive } from '../archive/data-archive.ts';
 import type { HostCommands } from '../host/host-commands.ts';
+import { hostOutput } from '../host/host-output.ts';
 import { timestampMarginMs } from '../volume/capture/capture-scripts.ts';
 import { type HostSource, hostView, usesHostSource } from '../volume/capture/host-view.ts';
 import { capturablePath, type VolumeCaptures } from '../volume/capture/volume-captures.ts';
 import { withMargin } from '../volume/space/space-limits.ts';
 import type { VolumeSpace } from '../volume/space/volume-space.ts';
-import { hostOutput } from './host-output.ts';
 import { type HostSourcePorts, HostSources } from './host-sources.ts';
 import { beginServerRecords, type ServerRecord, type ServerRecordPorts } from './server-records.ts';
 
@@ -27,6 +28,7 @@ export interface VolumeBackupPorts extends HostSourcePorts {
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly isOnOtherDisk?: (target: string, path: string) => Promise<boolean>;
   readonly servers?: ServerRecordPorts;
+  readonly archive?: Pick<DataArchive, 'beginBackup'>;
 }
 
 type BackupTask = Extract<VolumeTask, { readonly kind: 'backup' }>;
@@ -60,7 +62,7 @@ export class VolumeBackup {
 
   /** `otherCaptures` resolves when the backups of the namespace to other targets have removed their captures. */
   async run(otherCaptures: Promise<unknown> | undefined): Promise<readonly CopiedVolume[]> {
-    const { captures, runningPods, servers } = this.#ports;
+    const { archive, captures, runningPods, servers } = this.#ports;
     const { namespace, volumes } = this.#task;
     const { progress, repository, signal } = this.#context;
     await this.#inspect();
@@ -74,6 +76,7 @@ export class VolumeBackup {
     const oversized = hasPostHook ? [] : await this.#oversized();
     const sources = this.#sources.filter((each) => !oversized.includes(each));
     const endRecords = servers && (await beginServerRecords(servers, { pods: users, claims, sources: this.#sources }));
+    const endMarks = archive?.beginBackup(namespace, [...claims, ...sources.map(({ path }) => path)]);
     let direct: readonly CopiedVolume[] | undefined;
     await using capture = await captures.take({
       ...{ progress, signal, otherCaptures, hooks: true },
@@ -88,13 +91,15 @@ export class VolumeBackup {
       },
     });
     const { consistency, method, pauseWarning, takenAtMs } = capture;
+    const marks = consistency.isConsistent ? await endMarks?.() : undefined;
     const copyOf = (name: string) =>
       method === 'Live' || oversized.some(({ path }) => path === name) ? undefined : capture.pathOf(name);
     // The second listing must follow the last read of the servers' own files.
     const early = method !== 'Live' && oversized.length === 0 ? endRecords?.() : undefined;
     const uploaded = direct ?? (await this.#upload({ signal, copyOf, isUrgent: false }));
     const records = await (early ?? endRecords?.());
-    const copies = records === undefined ? uploaded : uploaded.map((copy) => withServers(copy, records));
+    const copies = records === undefined ? uploaded : uploaded.map((copy) => withServers(copy, records, marks?.bases));
+    if (this.#task.target !== undefined) await marks?.stored(this.#task.target);
     const changed = await this.#firstChanged(oversized, takenAtMs);
     progress('removing the temporary copy on the node');
     return copies.map((copy) => {
@@ -194,12 +199,21 @@ export class VolumeBackup {
   }
 }
 
-function withServers(copy: CopiedVolume, records: readonly ServerRecord[]): CopiedVolume {
+function withServers(
+  copy: CopiedVolume,
+  records: readonly ServerRecord[],
+  bases: readonly SavedLogBase[] = [],
+): CopiedVolume {
   const own = records
     .filter(
       ({ claim, hostPath }) => claim === copy.claim || copy.hostDirectories?.some(({ path }) => path === hostPath),
     )
-    .map(({ claim: _claim, ...server }) => server);
+    .map(({ claim, ...server }) => {
+      const log = bases.find(
+        ({ history }) => history.part === (claim ?? server.hostPath) && history.path === server.path,
+      );
+      return { ...server, ...(log && { log }) };
+    });
   const servers = fittingServers(own, savedServersLengthMax);
   return servers === undefined ? copy : { ...copy, servers };
 }

@@ -16,6 +16,7 @@ import type { VolumeDisk } from '../volume/volume-disk.ts';
 import { HostDirectories } from './host-directories.ts';
 import { HostSources } from './host-sources.ts';
 import { SnapshotFiles } from './snapshot-files.ts';
+import { type StagedLogPorts, StagedLogs } from './staged-logs.ts';
 import { VolumeArchives } from './volume-archives.ts';
 import { usesClaim, VolumeBackup, type VolumeBackupPorts } from './volume-backup.ts';
 
@@ -24,7 +25,7 @@ export interface RunningPod {
   readonly pod: Pod;
 }
 
-export interface VolumeTasksOptions extends VolumeBackupPorts {
+export interface VolumeTasksOptions extends VolumeBackupPorts, StagedLogPorts {
   readonly space: Pick<VolumeSpace, 'usableBytes' | 'write'>;
   readonly runningPods: () => readonly RunningPod[];
   readonly disk: Pick<VolumeDisk, 'mark' | 'require'>;
@@ -91,14 +92,7 @@ export class VolumeTasks {
       case 'verify':
         return await this.#mutex.run(verificationName, () => this.#verify(task, context));
       case 'stage':
-        await this.#mutex.run(volumeOf(task), () => this.#stage(task, context));
-        return (
-          task.host &&
-          (await this.#host.stage(task.host, {
-            ...context,
-            repository: (signal) => this.#repository(task, { ...context, signal }),
-          }))
-        );
+        return await this.#stageBackup(task, context);
       case 'stage-local':
         await this.#mutex.run(volumeOf(task), () => this.#stage(task, context));
         return task.host && (await this.#stageHostSnapshots(task.host, task, context));
@@ -155,7 +149,20 @@ export class VolumeTasks {
     return hostDirectories;
   }
 
-  async #stage(task: Task<'stage' | 'stage-local'>, context: TaskContext): Promise<void> {
+  async #stageBackup(task: Task<'stage'>, context: TaskContext): Promise<unknown> {
+    const log = new StagedLogs(this.#options, task, context);
+    await this.#mutex.run(volumeOf(task), () => this.#stage(task, context, log));
+    const repository = (signal: AbortSignal) => ({
+      restoreUntrusted: async (snapshot: string, staging: string, onWritten: (bytes: number) => void) => {
+        await this.#repository(task, { ...context, signal }).restoreUntrusted(snapshot, staging, onWritten);
+        await log.apply({ snapshot, parent: staging, name: savedHostDirectory }, signal);
+      },
+    });
+    const directories = task.host && (await this.#host.stage(task.host, { ...context, repository }));
+    return task.log === undefined ? directories : [...(directories ?? []), ...log.results];
+  }
+
+  async #stage(task: Task<'stage' | 'stage-local'>, context: TaskContext, log?: StagedLogs): Promise<void> {
     const { directories, disk } = this.#options;
     const path = this.#staging(task.directory);
     const marker = directories.own(join(path, `complete-${checked(task.id)}`));
@@ -163,7 +170,9 @@ export class VolumeTasks {
     await disk.mark();
     await removeStagedFiles(this.#options, volumeOf(task), task.directory);
     if (task.kind === 'stage') {
-      await this.#restoreInto(path, task, context);
+      await this.#restoreInto(path, task, context, (signal) =>
+        log?.apply({ snapshot: task.snapshot, parent: join(path, 'files'), name: task.saved }, signal),
+      );
       await rename(directories.own(join(path, 'files', task.saved)), directories.own(join(path, 'new')));
     } else await this.#copyInto(path, task, context);
     await this.#options.sync(path);
@@ -239,7 +248,12 @@ export class VolumeTasks {
   }
 
   /** Only root can enter `path`, so nothing interferes with restic. It is removed if the restore fails. */
-  async #restoreInto(path: string, task: Task<'stage' | 'verify'>, context: TaskContext): Promise<void> {
+  async #restoreInto(
+    path: string,
+    task: Task<'stage' | 'verify'>,
+    context: TaskContext,
+    complete?: (signal: AbortSignal) => Promise<void> | undefined,
+  ): Promise<void> {
     const own = this.#options.directories.own(path);
     await this.#remove(path);
     const { namespace } = task.owner ?? {};
@@ -262,6 +276,7 @@ export class VolumeTasks {
       );
       if (!existsSync(join(own, 'files', checked(task.saved))))
         throw new Error(`the snapshot has no directory ${task.saved}`);
+      await complete?.(signal);
     };
     const { space } = this.#options;
     await space.write({ ...request, bytes: task.bytes }, restore).catch(async (error: unknown) => {

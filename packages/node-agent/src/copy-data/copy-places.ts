@@ -10,6 +10,8 @@ import type { VolumeRoot } from './readers/sqlite-source.ts';
 export interface FoundServer extends ServerContainer {
   readonly service: string;
   readonly kind: DatabaseKind;
+  /** The prefix through which the agent sees the files of its container. */
+  readonly root?: string | undefined;
   /** The claim that has its data directory, and the directory's relative path there. Absent if no claim has it. */
   readonly storage?: { readonly claim: string; readonly path: string } | undefined;
 }

@@ -49,9 +49,9 @@ const selectedNodeAnnotation = 'volume.kubernetes.io/selected-node';
 const nameOf = ({ metadata }: ApiObject): string => metadata.name ?? '';
 
 function readBackup<T>({ ports, source }: CopyRun, query: Readonly<Record<string, string | boolean>> = {}): Promise<T> {
-  const { backup = '', target = 'default' } = ports.copy.spec.data ?? {};
+  const { at = 'backup', backup = '', target = 'default' } = ports.copy.spec.data ?? {};
   const path = `/apis/berth.dev/v1/namespaces/${source.namespace}/${storedBackups.plural}/${encodeURIComponent(backup)}/restore`;
-  return source.client.json({ method: 'POST', path, query: { target, ...query } });
+  return source.client.json({ method: 'POST', path, query: { target, at, ...query } });
 }
 
 /** The release that served when the backup was made, with the configs and secrets of that time. */

@@ -4,9 +4,11 @@ import { isWithin, type PersistentVolumeClaim, type PodSpec, volumePlacementAnno
 import { hostDirectoriesOf, hostMountsOf, outermostPaths, withoutVolumeState } from '@berth/api/backup';
 import { copiedPartName, projectPathsOf, type StackCopy, setAsideKind, snapshotPartAnnotation } from '@berth/api/stack';
 import {
+  type PartMoment,
   type SnapshotGroup,
   snapshotGroup,
   snapshotGroupAnnotation,
+  snapshotMomentsAnnotation,
   type VolumeSnapshot,
 } from '@berth/api/volume-copy';
 import { templateOf } from '@berth/compose';
@@ -76,12 +78,14 @@ export function copyData(inputs: CopyInputs, copy: StackCopy): CopyData {
     const name = [owner, ...(copy.spec.preview ? [copy.spec.planSha256?.slice(0, 6)] : []), index + 1].join('-');
     const paths = outermostPaths(group.flatMap(pathsOf));
     const captured = new Map<string, readonly string[]>();
+    const moments = new Map<string, PartMoment>();
     const fill = (claim: Claim, part: string): Filling => {
       const earlier = past.get(part);
       if (earlier?.kind === 'snapshot') return { part, source: inSnapshot(earlier.name) };
       if (earlier?.kind === 'setAside')
         return { part, source: { apiGroup: 'berth.dev', kind: setAsideKind, name: part, namespace } };
-      const read = earlier?.name ?? part;
+      if (earlier?.kind === 'archive') moments.set(part, earlier.choice.moment);
+      const read = earlier?.kind === 'path' ? earlier.name : part;
       captured.set(nameOf(claim), [...(captured.get(nameOf(claim)) ?? []), ...(part === nameOf(claim) ? [] : [read])]);
       return { part: read, source: inSnapshot(name) };
     };
@@ -90,7 +94,7 @@ export function copyData(inputs: CopyInputs, copy: StackCopy): CopyData {
       const holder = group.find((each) => pathsOf(each).includes(path)) as Claim;
       filled.push(claimLike(holder, { ...fill(holder, path), name: addDirectory(path) }));
     }
-    return captured.size === 0 ? [] : snapshotOf(name, Object.fromEntries(captured), copy);
+    return captured.size === 0 ? [] : snapshotOf(name, Object.fromEntries(captured), moments, copy);
   });
   const blank = emptyDirectories.map((path) => {
     const holder = plannedClaims.find((each) => hostDirectoriesOf(each).includes(path)) as Claim;
@@ -100,14 +104,23 @@ export function copyData(inputs: CopyInputs, copy: StackCopy): CopyData {
   return { sources, snapshots, claims: all, directories, newDirectories, emptyDirectories };
 }
 
-function snapshotOf(name: string, parts: SnapshotGroup, { metadata: owner }: StackCopy): VolumeSnapshot {
+function snapshotOf(
+  name: string,
+  parts: SnapshotGroup,
+  moments: ReadonlyMap<string, PartMoment>,
+  { metadata: owner }: StackCopy,
+): VolumeSnapshot {
   const ownerReferences = [
     { apiVersion: 'berth.dev/v1', kind: 'StackCopy', name: owner.name ?? '', uid: owner.uid ?? '' },
   ];
+  const annotations = {
+    [snapshotGroupAnnotation]: JSON.stringify(parts),
+    ...(moments.size > 0 && { [snapshotMomentsAnnotation]: JSON.stringify(Object.fromEntries(moments)) }),
+  };
   return {
     apiVersion: `${snapshotGroup}/v1`,
     kind: 'VolumeSnapshot',
-    metadata: { name, annotations: { [snapshotGroupAnnotation]: JSON.stringify(parts) }, ownerReferences },
+    metadata: { name, annotations, ownerReferences },
     spec: { source: { persistentVolumeClaimName: Object.keys(parts)[0] ?? '' } },
   };
 }

@@ -1,6 +1,7 @@
 // The releases that a copy runs, as their objects are in the source's namespace.
 
 import { type ApiObject, isStopped, type PersistentVolumeClaim, resources } from '@berth/api';
+import type { PartChoice } from '@berth/api/archive';
 import { copyRunOf, isIdle, type Workload, withoutRevisionPorts, withPodAnnotations } from '@berth/compose';
 import { contentKey, isVersion } from '../cluster/content-versions.ts';
 import type { DeployContext } from '../cluster/deploy-context.ts';
@@ -36,8 +37,11 @@ interface CopiedWorkload {
   readonly lifetime?: Lifetime;
 }
 
-/** A VolumeSnapshot, the directory that a claim has left, or the path to which a host directory was renamed. */
-export type PastPart = { readonly kind: 'setAside' } | { readonly kind: 'snapshot' | 'path'; readonly name: string };
+/** A VolumeSnapshot, the directory that a claim has left, the path to which a host directory was renamed, or the archive. */
+export type PastPart =
+  | { readonly kind: 'setAside' }
+  | { readonly kind: 'archive'; readonly choice: Extract<PartChoice, { kind: 'earlier' }> }
+  | { readonly kind: 'snapshot' | 'path'; readonly name: string };
 
 export interface CopyInputs {
   /** Undefined for the first deploy, and for a copy without a plan. */
@@ -52,6 +56,8 @@ export interface CopyInputs {
   readonly omitted: readonly string[];
   /** By claim or host directory, where the data comes from that is not the present one. */
   readonly past?: ReadonlyMap<string, PastPart>;
+  /** What the user has to know about the release that runs on that data. */
+  readonly caveat?: string | undefined;
 }
 
 const nameOf = ({ metadata }: ApiObject): string => metadata.name ?? '';

@@ -1,6 +1,6 @@
 // Finds the release and the data for a copy without a plan, unless those are in a backup.
 
-import { type PersistentVolumeClaim, resources } from '@berth/api';
+import { formatTime, type PersistentVolumeClaim, resources } from '@berth/api';
 import { isPinClaim, type Restore } from '@berth/api/backup';
 import { parseTime } from '@berth/api/basics';
 import { stackLabel } from '@berth/api/stack';
@@ -9,6 +9,8 @@ import { found } from '@berth/client';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import { stackMembers } from '../cluster/stack-kinds.ts';
 import { objectsOf, type StackObject } from '../cluster/stack-objects.ts';
+import { partsAt } from '../planning/earlier-moments.ts';
+import { releaseAt } from '../records/release-at.ts';
 import { isWorkload } from '../records/release-content.ts';
 import { type Release, storedReleases } from '../records/release-records.ts';
 import { snapshotSets } from '../records/release-snapshots.ts';
@@ -30,19 +32,34 @@ export async function deployedInputs(run: CopyRun): Promise<CopyInputs> {
     objectsOf(source, resources.secrets),
   ]);
   if (!members.some(isWorkload)) throw new Error(`the stack ${source.stack} is not deployed`);
-  const { beforeRelease, setAside } = run.ports.copy.spec.data ?? {};
-  const { past, release } =
-    beforeRelease !== undefined
-      ? await beforeDeploy(source, releases, beforeRelease)
-      : setAside
-        ? await lastSetAside(run, releases, claims)
-        : { past: new Map<string, PastPart>(), release: releases.findLast(({ result }) => result === 'served') };
-  return { ...storedInputs(release, members, { claims, contents: lists.flat() }), past };
+  const { at, beforeRelease, setAside } = run.ports.copy.spec.data ?? {};
+  const chosen = async (): Promise<Moment> => {
+    if (at !== undefined) return await atMoment(run, releases, parseTime(at) ?? 0);
+    if (beforeRelease !== undefined) return await beforeDeploy(source, releases, beforeRelease);
+    if (setAside) return await lastSetAside(run, releases, claims);
+    return { past: new Map(), release: releases.findLast(({ result }) => result === 'served') };
+  };
+  const { release, ...moment } = await chosen();
+  return { ...storedInputs(release, members, { claims, contents: lists.flat() }), ...moment };
 }
 
 interface Moment {
   readonly release: Release | undefined;
   readonly past: ReadonlyMap<string, PastPart>;
+  readonly caveat?: string | undefined;
+}
+
+async function atMoment({ source, status }: CopyRun, releases: readonly Release[], atMs: number): Promise<Moment> {
+  const own = releaseAt(releases, atMs);
+  const release = own ?? releases.find(({ result, time = '' }) => result === 'served' && (parseTime(time) ?? 0) > atMs);
+  const caveat = own ? undefined : 'the history does not have the release of that moment, so a later one runs';
+  // A copy that has its data no longer depends on the archive.
+  const isFilled = status.phase !== 'Preparing' && status.phase !== 'Copying';
+  const choices = isFilled ? [] : await partsAt(source, { atMs: Math.floor(atMs), format: formatTime });
+  const earlier = [...choices].flatMap(([part, choice]) =>
+    choice.kind === 'earlier' ? [[part, { kind: 'archive', choice }] as const] : [],
+  );
+  return { release, caveat, past: new Map(earlier) };
 }
 
 async function beforeDeploy(source: DeployContext, releases: readonly Release[], number: number): Promise<Moment> {

@@ -1,6 +1,9 @@
 // Starts a stack on earlier data: to prove a backup, or to let a user look at the data.
 
+import { formatTime } from '@berth/api';
+import { choiceText } from '@berth/api/archive';
 import { isPinClaim } from '@berth/api/backup';
+import { parseTime } from '@berth/api/basics';
 import type { DataReport } from '@berth/api/databases';
 import { type ActiveCopyPhase, type ReportLine, snapshotPartAnnotation } from '@berth/api/stack';
 import { errorText, type HostAnswer, hostRoutes, isError, patienceMs } from '../releases/host-verdicts.ts';
@@ -27,6 +30,7 @@ import {
   unusedLines,
   workingHosts,
 } from './copy-session.ts';
+import { backupFacts, recoveredTime } from './log-proofs.ts';
 import { isBroken } from './page-checks.ts';
 import {
   inventoryLines,
@@ -80,21 +84,12 @@ export function pastSession(session: CopySession, stack: SavedStack | undefined)
 }
 
 async function prepare(session: PastSession): Promise<StepResult> {
-  const { data, past, planned, run, servicesOf, stack } = session;
+  const { data, planned, run, servicesOf, stack } = session;
   const services = servicesOf(planned);
   const obstacle = (await copyObstacle(run, services, data)) ?? (stack ? undefined : await missingRoom(run, data));
-  if (stack === undefined) {
-    const parts = [
-      ...data.sources.filter((each) => !isPinClaim(each)).map(({ metadata }) => metadata.name ?? ''),
-      ...data.directories.keys(),
-    ];
-    const present = parts.filter((part) => !past?.has(part));
-    const text = `there is no earlier data of ${listed(present)}, so the copy has the present data`;
-    const lines = present.length > 0 ? [{ subject: 'data', result: 'warning', text } as const] : [];
-    return obstacle === undefined ? { phase: 'Copying', lines } : inconclusive(obstacle);
-  }
-  const backup = { time: stack.saved.time };
-  await run.save({ backup });
+  if (stack === undefined)
+    return obstacle === undefined ? { phase: 'Copying', lines: momentLines(session) } : inconclusive(obstacle);
+  await run.save({ backup: await backupFacts(run, stack) });
   if (obstacle !== undefined) return inconclusive(obstacle);
   const gaps = gapLines(session, stack);
   const faults = gaps.filter(({ result }) => result === 'failed');
@@ -102,6 +97,28 @@ async function prepare(session: PastSession): Promise<StepResult> {
   if (verdict !== undefined && run.ports.copy.spec.purpose === 'Proof') return { ...verdict, lines: gaps };
   await placeBackup(run, stack, data, services);
   return { phase: 'Copying', lines: gaps };
+}
+
+const momentMs = ({ ports }: CopySession['run']): number | undefined => parseTime(ports.copy.spec.data?.at ?? '');
+
+/** Which moment each volume and host directory reaches. */
+function momentLines({ caveat, data, past, run }: CopySession): readonly ReportLine[] {
+  const names = volumeNames(data);
+  const claims = data.sources.filter((each) => !isPinClaim(each)).map(({ metadata }) => metadata.name ?? '');
+  const parts = [...claims, ...data.directories.keys()];
+  const line = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'data', result, text });
+  const reached = parts.flatMap((part) => {
+    const own = past?.get(part);
+    if (own?.kind !== 'archive') return [];
+    return line('note', `${names.get(part) ?? part} ${choiceText(own.choice, momentMs(run) ?? 0, formatTime)}`);
+  });
+  const present = parts.filter((part) => !past?.has(part));
+  const text = `there is no earlier data of ${listed(present)}, so the copy has the present data`;
+  return [
+    ...reached,
+    ...(present.length > 0 ? [line('warning', text)] : []),
+    ...(caveat ? [line('warning', caveat)] : []),
+  ];
 }
 
 /** The volumes of the services whose data is not in the backup, or not from one instant. */
@@ -128,7 +145,12 @@ function gapLines({ data, run }: CopySession, stack: SavedStack): readonly Repor
 
 function expectationOf({ data, run, stack }: PastSession): Omit<ProofEvidence, 'report'> {
   const accepted = run.ports.copy.spec.acceptedLosses ?? [];
-  return { accepted, names: volumeNames(data), saved: stack ? savedContents(stack) : new Map() };
+  const saved = [...(stack ? savedContents(stack) : [])].map(([claim, content]) => {
+    // The log can have dropped or emptied any table since the record.
+    const servers = content.servers.map((each) => (each.log && momentMs(run) ? { ...each, databases: [] } : each));
+    return [claim, { ...content, servers }] as const;
+  });
+  return { accepted, names: volumeNames(data), saved: new Map(saved) };
 }
 
 const evidenceOf = (session: PastSession, report: DataReport): ProofEvidence => ({ ...expectationOf(session), report });
@@ -137,11 +159,26 @@ const unlessStopped = (judgement: Judgement, next: ActiveCopyPhase): StepResult 
 
 async function fill({ data, planned, run, servicesOf, stack }: PastSession): Promise<StepResult> {
   const lines = await (stack ? restoreCopy(run, stack, data, servicesOf(planned)) : fillCopy(run, data));
-  return { phase: 'Counting', lines };
+  const atMs = momentMs(run);
+  if (stack === undefined || atMs === undefined) return { phase: 'Counting', lines };
+  const [wanted, reached = stack.saved.time] = [formatTime(atMs), await recoveredTime(run)];
+  const text = `PostgreSQL gets every commit from before ${reached}, and all other data is from ${stack.saved.time}`;
+  // The capture of a backup can end after the moment that a proof has chosen.
+  if (reached === wanted || (reached > wanted && run.ports.copy.spec.purpose === 'Proof'))
+    return {
+      phase: 'Counting',
+      lines: [...lines, { subject: 'log', result: reached === wanted ? 'passed' : 'note', text }],
+    };
+  const found =
+    reached < wanted ? 'the target has the commits after this backup only until' : 'this backup has the data of';
+  return { ...inconclusive(`${found} ${reached}, and ${wanted} was wanted`), lines };
 }
 
 async function restoreFiles(session: PastSession): Promise<StepResult> {
-  const { lines = [] } = await fill(session);
+  const filled = await fill(session);
+  // The first proof has compared the files, and the log has replaced some of them.
+  if (momentMs(session.run) !== undefined) return filled;
+  const { lines = [] } = filled;
   const judgement = judgeFiles(evidenceOf(session, await session.run.readData('survey')));
   return unlessStopped({ ...judgement, lines: [...lines, ...judgement.lines] }, 'Counting');
 }

@@ -1,6 +1,6 @@
 // The phases of `berth stack rollback --data`: the volumes switch before the writes, and are unlocked after them.
 
-import { isFinalPhase, type Pod, resources } from '@berth/api';
+import { given, isFinalPhase, type Pod, resources } from '@berth/api';
 import {
   type ComparedObject,
   isRestoreFinished,
@@ -26,11 +26,13 @@ import {
   stopDirectoryUsers,
   stopWorkloads,
 } from './later-workloads.ts';
+import { takeMomentSnapshots } from './moment-snapshots.ts';
 import { claimsIn, podSpecsOf } from './pod-claims.ts';
 import type { ReleaseRun, StatusChange } from './release-run.ts';
 
 /** On a Restore, from the unlock until the end of its release: the number of that release. */
 export const finishingLabel = 'berth.dev/finishing-release';
+const cancelled = { outcome: 'Cancelled', message: 'it was cancelled before the data was replaced' } as const;
 const pollMs = 100;
 const oneOffPollMs = 1_000;
 
@@ -57,8 +59,10 @@ export async function awaitOtherRestores(run: ReleaseRun): Promise<void> {
 /** Starts the Restore, or joins that of an earlier attempt. Ends when the locked volumes have their data. */
 export async function switchVolumes(run: ReleaseRun): Promise<StatusChange> {
   const { context, request } = run;
-  if (request.data?.restore !== undefined) return { restore: request.data.restore };
+  if (request.data?.restore !== undefined) run.change({ restore: request.data.restore });
   if (run.status.restore === undefined) {
+    await takeMomentSnapshots(run);
+    if (run.isCancelled) return cancelled;
     const restore = await beginRestore(run);
     context.terminal.line(`restore/${restore} replaces the data`);
     await run.save({ restore });
@@ -74,7 +78,7 @@ export async function switchVolumes(run: ReleaseRun): Promise<StatusChange> {
     await beginRemoval(context.client, restorePath(run), { preconditions: { resourceVersion } });
     const left = await objectsOf<StackObject & Restore>(context, resources.restores);
     if (!left.some(({ metadata }) => metadata.name === run.status.restore && !metadata.deletionTimestamp))
-      return { outcome: 'Cancelled', message: 'it was cancelled before the data was replaced' };
+      return cancelled;
   }
 }
 
@@ -97,7 +101,10 @@ async function beginRestore(run: ReleaseRun): Promise<string> {
     };
     return {
       name,
-      source: localRestoreSource({ kind: 'snapshot', name: snapshot, ...(isCopy && { isCopy }) }, fields),
+      source: localRestoreSource(
+        { kind: 'snapshot', name: snapshot, ...given({ isCopy, atMs: request.data?.at?.timeMs }) },
+        fields,
+      ),
     };
   });
   const workloads = request.plan.services.flatMap(({ workload: { kind, metadata } }): readonly RestoreWorkload[] =>

@@ -14,6 +14,7 @@ import { haveSettingsChanged } from '../records/settings-record.ts';
 import { awaitOtherRestores, finishRestore, switchVolumes, unlockVolumes } from './data-phases.ts';
 import { canChangeData } from './data-risks.ts';
 import { hostDuties, hostRoutes, requestHosts } from './host-verdicts.ts';
+import { deleteMomentSnapshots } from './moment-snapshots.ts';
 import { refusalOf } from './release-gate.ts';
 import { nextPhase } from './release-order.ts';
 import { recordRelease } from './release-recording.ts';
@@ -64,6 +65,7 @@ export async function carryOut(
     const now = formatTime(ports.world.clock.wallMs());
     const isEnd = isReleaseFinished({ status: { phase: next } });
     if (isEnd) await conclude(run, phase);
+    if (isEnd) await deleteMomentSnapshots(run);
     if (next === 'Succeeded')
       run.change({ traffic: await beginWatch(run).catch((error: Error) => unwatched(run, error)) });
     await run.save({

@@ -2,6 +2,7 @@
 
 import type { RestoreClaim } from '@berth/api/backup';
 import { parseExactJson } from '@berth/api/basics';
+import type { PartMoment } from '@berth/api/volume-copy';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import type { LiveService } from '../cluster/stack-view.ts';
 import type { CheckedPlan } from '../planning/plan-checks.ts';
@@ -17,6 +18,8 @@ export interface DataReturn {
   readonly restore?: string | undefined;
   /** The claims that have no data of their own. */
   readonly pins: readonly string[];
+  /** With it, the release first has the nodes build the snapshots of the claims from their archives. */
+  readonly at?: { readonly timeMs: number; readonly moments: Readonly<Record<string, PartMoment>> };
 }
 
 export interface RestoredClaim {

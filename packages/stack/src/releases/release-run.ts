@@ -28,6 +28,7 @@ export interface PodResponse {
 export interface ReleasePorts extends Omit<DeployContext, 'terminal'>, StatusPorts<StackReleaseStatus> {
   /** The same for each leader. It names what the release creates, so that a repeated step finds that again. */
   readonly id: string;
+  readonly name: string;
   readonly timeoutSeconds: number | undefined;
   /** The server's warnings since the last call. */
   takeWarnings(): readonly string[];

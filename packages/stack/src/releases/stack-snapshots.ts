@@ -237,7 +237,7 @@ async function createSnapshot(run: ReleaseRun, { claims, first, name, users }: W
 }
 
 /** A copy takes as long as its data needs. Returns its error, which it also gets if its node stops responding. */
-async function untilReady(run: ReleaseRun, name: string): Promise<string | undefined> {
+export async function untilReady(run: ReleaseRun, name: string): Promise<string | undefined> {
   const { context } = run;
   const { client, world } = context;
   run.change({ message: `taking volumesnapshot/${name}` });

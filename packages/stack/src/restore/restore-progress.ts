@@ -147,10 +147,10 @@ async function restoredLines(
     .catch(() => ({ items: [] }));
   for (const { name, source } of restored) {
     const claim = await client.json<PersistentVolumeClaim>({ path: claimPath(namespace, name) });
-    const directories = items
+    const states = items
       .filter(({ spec }) => spec.claims.some((each) => each.source === source))
-      .flatMap(({ status }) => status?.claims?.find((each) => each.name === name)?.hostDirectories ?? []);
-    lines.push(...restoredDataLines(claim, directories));
+      .flatMap(({ status }) => status?.claims?.find((each) => each.name === name) ?? []);
+    lines.push(...(states.length === 0 ? [undefined] : states).flatMap((state) => restoredDataLines(claim, state)));
   }
   return [...new Set(lines)];
 }

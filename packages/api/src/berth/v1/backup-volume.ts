@@ -58,7 +58,7 @@ const hostDirectory: Message<HostDirectoryCopy> = message({
     snapshot: required(text(2, 'The ID of the restic snapshot.')),
     bytes: required(int64<number>(3, 'The size of its files.', { min: 0 })),
     isFile: flag(4, 'The path is a single file.'),
-    files: int64<number>(5, 'The number of its files.', { min: 0 }),
+    files: int64<number>(5, 'The number of its files.', { min: 0, keepZero: true }),
   },
 });
 

@@ -35,6 +35,7 @@ export interface RestoreClaimStatus {
   readonly error?: string;
   readonly failedAt?: string;
   readonly hostDirectories?: readonly RestoredHostDirectory[];
+  readonly recoveredTo?: string;
 }
 
 export interface RestoreStatus {
@@ -112,6 +113,7 @@ const claimStatus: Message<RestoreClaimStatus> = message({
     failedAt: time(9, 'When it failed.'),
     hostDirectories: list(10, 'The host directories that were restored with the claim.', hostDirectory),
     replaced: text(11, 'The directory that keeps the data which a snapshot or an upload replaces.'),
+    recoveredTo: time(12, 'If the archived log was asked for: PostgreSQL has every commit from before this time.'),
   },
 });
 

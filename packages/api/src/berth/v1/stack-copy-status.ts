@@ -51,6 +51,8 @@ export interface PreviewStatus {
 
 export interface CopiedBackup {
   readonly time: string;
+  readonly earlier?: string;
+  readonly between?: string;
 }
 
 export interface StackCopyStatus {
@@ -85,6 +87,8 @@ const backup: Message<CopiedBackup> = message({
   description: 'The backup from which a copy has its data.',
   fields: {
     time: required(time(1, 'When the backup began.')),
+    earlier: text(2, "For a proof: the backup before, if PostgreSQL's archived log leads from it to this one."),
+    between: time(3, 'The moment to which a second proof recovers from that backup.'),
   },
 });
 

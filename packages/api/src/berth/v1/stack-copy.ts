@@ -16,12 +16,13 @@ import { checkPlanSecrets, type ReleaseAuthor, releaseAuthor } from './stack-rel
 const purposes = ['Rehearsal', 'Proof', 'Inspection', 'Preview', 'Refill'] as const;
 export type CopyPurpose = (typeof purposes)[number];
 
-/** At most one of `backup`, `beforeRelease` and `setAside` is set. */
+/** At most one of `backup`, `beforeRelease` and `setAside` is set. `at` stands alone, or continues `backup`. */
 export interface PastData {
   readonly backup?: string;
   readonly target?: string;
   readonly beforeRelease?: number;
   readonly setAside?: boolean;
+  readonly at?: string;
 }
 
 export interface PreviewSpec {
@@ -72,6 +73,7 @@ const pastData: Message<PastData> = message({
     target: text(2, 'The target of that backup. The default is default.'),
     beforeRelease: int32(3, 'The release before which the snapshots were taken.', { min: 1 }),
     setAside: flag(4, 'The data that the last rollback, restore, import or failover has set aside.'),
+    at: text(5, 'A time in RFC 3339, which may have a fraction. With backup, the archived log leads from there to it.'),
   },
 });
 
@@ -186,9 +188,20 @@ export function copyDataExpiryMs(copy: StackCopy): number {
 export function lastProof<T extends StackCopy>(copies: readonly T[]): T | undefined {
   const keyOf = ({ status }: T): string => `${status?.backup?.time} ${status?.finishedAt}`;
   return copies
-    .filter(({ spec, status }) => spec.purpose === 'Proof' && status?.phase === 'Passed')
+    .filter(({ spec, status }) => spec.purpose === 'Proof' && spec.data?.at === undefined && status?.phase === 'Passed')
     .toSorted((one, other) => keyOf(one).localeCompare(keyOf(other)))
     .at(-1);
+}
+
+/** The proof that follows a passed one: it recovers from the backup before to a moment between the two. */
+export function logProofOf({
+  metadata,
+  spec,
+  status,
+}: StackCopy): (StackCopySpec & { readonly name: string }) | undefined {
+  const { earlier, between } = status?.backup ?? {};
+  if (status?.phase !== 'Passed' || earlier === undefined || between === undefined) return undefined;
+  return { ...spec, name: `${metadata.name}-log`, data: { ...spec.data, backup: earlier, at: between } };
 }
 
 const fieldsOf = {
@@ -210,8 +223,10 @@ function checkCopy({ metadata, spec: own }: StackCopy, errors: FieldErrorList): 
       errors.forbidden(`spec.${field}`, `does not apply to the purpose ${purpose}`);
   if (planSecrets !== undefined) checkPlanSecrets(planSecrets, errors);
   if (purpose === 'Proof' && data?.backup === undefined) errors.required('spec.data.backup');
-  else if (data && [data.backup, data.beforeRelease, data.setAside].filter(Boolean).length !== 1)
-    errors.required('spec.data', 'exactly one of backup, beforeRelease and setAside');
+  else if (data && [data.backup ?? data.at, data.beforeRelease, data.setAside].filter(Boolean).length !== 1)
+    errors.required('spec.data', 'exactly one of backup, at, beforeRelease and setAside');
+  if (data?.at !== undefined && parseTime(data.at) === undefined)
+    errors.invalid('spec.data.at', data.at, 'must be a time such as 2026-03-29T02:13:00Z');
   if (preview) errors.invalidIf('spec.preview.host', preview.host, checkDnsSubdomain(preview.host));
   if (refill === undefined) return;
   for (const field of ['namespace', 'stack'] as const)

@@ -92,6 +92,8 @@ export interface BackupContents {
   readonly omissions?: readonly BackupOmission[];
   /** By claim or host path. Backups before 0.7.0 have none. */
   readonly contents?: Readonly<Record<string, SavedContent>>;
+  /** By each claim whose backup PostgreSQL's archived log can continue: whether its source asks for that. */
+  readonly logs?: Readonly<Record<string, boolean>>;
 }
 
 /** One line of the response of `storedbackups/verify`. The last one is `finished`. */

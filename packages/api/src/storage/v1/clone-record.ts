@@ -25,6 +25,33 @@ export interface CloneTask {
   /** What a snapshot captures at the same instant as `source`. */
   readonly parts?: readonly SnapshotPart[];
   readonly hostRules?: HostPathRules;
+  /** The members of a snapshot that come from the node's archive. The others get their present files. */
+  readonly moments?: readonly MemberMoment[];
+}
+
+/** `log`: the commits from before `timeMs`. `files`: the periodic snapshot that was taken at `timeMs`. */
+export interface PartMoment {
+  readonly kind: 'log' | 'files';
+  readonly timeMs: number;
+}
+
+export interface MemberMoment extends PartMoment {
+  /** The claim or the host path. */
+  readonly part: string;
+  /** The directory of that claim's volume, or the host path. */
+  readonly member: string;
+}
+
+/** On a VolumeSnapshot with a group: by claim or host path, a `PartMoment`, as JSON. */
+export const snapshotMomentsAnnotation = 'berth.dev/snapshot-moments';
+
+export function parseSnapshotMoments(text: string): Readonly<Record<string, PartMoment>> | undefined {
+  const isMoment = (value: unknown): boolean =>
+    isFields(value) && ['log', 'files'].includes(String(value['kind'])) && Number.isSafeInteger(value['timeMs']);
+  return recordedState<Record<string, PartMoment>>(
+    text,
+    (value) => isFields(value) && Object.values(value).every(isMoment),
+  );
 }
 
 /** Another volume, or a host directory that is backed up with `claim`. */

@@ -4,6 +4,7 @@ import type { Kind } from '../../kind/kind.ts';
 import type { Section } from '../../section/section.ts';
 import type { LocalSource } from '../../volume/backup-annotations.ts';
 import type { HostDirectoryCopy, HostPathRules, OmittedPath } from '../../volume/host-directories.ts';
+import type { LogRecovery } from '../../wal/log-histories.ts';
 import type { SnapshotTask, TaskOwner } from './clone-record.ts';
 import type { ConversionTask } from './conversion-task.ts';
 import { type VolumeTask, volumeTasksSection } from './volume-tasks.ts';
@@ -29,6 +30,18 @@ export interface HostRestore {
   readonly id: string;
   readonly copies: readonly HostDirectoryCopy[];
   readonly rules?: HostPathRules;
+}
+
+export interface StagedLog<Repository> extends LogRecovery {
+  /** The restore replaces data, so it fails instead of giving an earlier moment than was asked for. */
+  readonly isExact: boolean;
+  /** A server adds these together with the credentials. `intoUid` is that of the namespace of the Restore. */
+  readonly access?: { readonly repository: Repository; readonly intoUid: string };
+}
+
+/** The staged data has every commit from before this time. */
+export interface RecoveredLog {
+  readonly recoveredMs: number;
 }
 
 /** A task fails unless its result names its host directories, so that none counts as stored or restored by mistake. */
@@ -57,6 +70,8 @@ export type ResticTask<Repository = RepositoryName> =
       readonly repository: Repository;
       readonly namespace: string;
       readonly tags: readonly string[];
+      /** The name of the target. A server adds it together with the credentials. */
+      readonly target?: string;
       readonly hostRules?: HostPathRules;
       readonly volumes: readonly {
         readonly claim: string;
@@ -68,13 +83,14 @@ export type ResticTask<Repository = RepositoryName> =
     }
   /** Restores into a temporary directory, compares the files with the snapshot, and removes them. The result is `hostDirectories`. */
   | ({ readonly kind: 'verify'; readonly hostDirectories?: readonly HostDirectoryCopy[] } & SavedDirectory<Repository>)
-  /** Restores beside the volume's directory, which stays as it is. */
+  /** Restores beside the volume's directory, which stays as it is. With `log`, its result has a `RecoveredLog` too. */
   | ({
       readonly kind: 'stage';
       readonly directory: string;
       readonly id: string;
       readonly isNew?: boolean;
       readonly host?: HostRestore;
+      readonly log?: StagedLog<Repository>;
     } & SavedDirectory<Repository>)
   | LocalStageTask
   /** Gives the staged files the name of the directory. Fails while a pod runs with the claim. */

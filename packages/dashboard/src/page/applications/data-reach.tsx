@@ -20,6 +20,7 @@ import { volumeBackup } from '../model/volume-backup.ts';
 import { Part } from '../shell/data-table.tsx';
 import { Mark } from '../shell/mark.tsx';
 import { UnknownNote, WhenKnown } from '../shell/when-known.tsx';
+import { EarlierMoments } from './earlier-moments.tsx';
 import { ProofNote } from './proof-note.tsx';
 import type { ReleaseHistory } from './use-stack.ts';
 
@@ -33,7 +34,7 @@ interface DataReachProps {
 
 const timeText = (time: string): string => dayTimeText(Date.parse(time));
 
-/** The snapshots and the backups to which the stack's data can return. */
+/** The moments, the snapshots and the backups to which the stack's data can return. */
 export function DataReach({ claimNames, copies, history, report, stack }: DataReachProps): ReactElement {
   const { namespace } = stack;
   const claims = useObjectsIn('persistentvolumeclaims', namespace);
@@ -44,6 +45,7 @@ export function DataReach({ claimNames, copies, history, report, stack }: DataRe
         <p>The stack has no volumes.</p>
       ) : (
         <>
+          <EarlierMoments claims={claims.state === 'known' ? claims.value : []} stack={stack} />
           <WhenKnown data={allKnown({ history, snapshots })} what="the snapshots">
             {(value) => <Snapshots {...value} stack={stack} />}
           </WhenKnown>

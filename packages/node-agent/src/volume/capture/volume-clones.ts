@@ -3,6 +3,7 @@ import type { Pod } from '@berth/api';
 import {
   type CloneTask,
   isSnapshotDirectory,
+  type MemberMoment,
   type SnapshotPart,
   type SnapshotTask,
   snapshotPartsDirectory,
@@ -15,12 +16,17 @@ import { ignoring, OpenPath } from '../files/open-path.ts';
 import { removeVolumeData } from '../records/data-removal.ts';
 import type { VolumeSpace } from '../space/volume-space.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
+import type { CaptureRequest } from './capture-run.ts';
 import { type HostSource, usesHostSource } from './host-view.ts';
 import { type Capture, capturablePath, type VolumeCaptures, type VolumeCapturesOptions } from './volume-captures.ts';
 
 export interface VolumeClonesOptions extends Pick<VolumeCapturesOptions, 'directories' | 'removeTree'> {
   readonly space: Pick<VolumeSpace, 'write'>;
   readonly captures: Pick<VolumeCaptures, 'take'>;
+  /** As `captures`, with the earlier data of a namespace. Without it, no such snapshot can be taken. */
+  readonly archive?: {
+    capture(namespace: string, request: CaptureRequest, moments: readonly MemberMoment[]): Promise<Capture>;
+  };
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly disk: Pick<VolumeDisk, 'require'>;
   readonly quota: Pick<DirectoryQuota, 'includeFiles'>;
@@ -47,7 +53,7 @@ export class VolumeClones {
 
   async #clone(task: InspectedClone, signal: AbortSignal): Promise<number> {
     const { directory, hostSources: sources = [], owner, parts = [], source, takes } = task;
-    const { captures, commands, directories, quota, space } = this.#options;
+    const { commands, directories, quota, space } = this.#options;
     const path = capturablePath(directories, directory);
     // A repeated task changes nothing, because a pod may be using the directory by now.
     await using existing = await OpenPath.trusted(directories.own(path)).catch(ignoring('ENOENT'));
@@ -76,7 +82,7 @@ export class VolumeClones {
     };
     await using stack = new AsyncDisposableStack();
     const capture = await space.write(request, async (grant) =>
-      stack.use(await captures.take({ ...wanted, signal: grant.signal })),
+      stack.use(await this.#capture(task, { ...wanted, signal: grant.signal })),
     );
     const { consistency } = capture;
     if (!consistency.isConsistent) throw new Error(`there is no consistent copy, because ${consistency.reason}`);
@@ -90,6 +96,13 @@ export class VolumeClones {
     await from.move(source.directory, volumes, directory);
     await flush(commands, path, signal);
     return capture.takenAtMs;
+  }
+
+  #capture({ moments, owner }: CloneTask, request: CaptureRequest): Promise<Capture> {
+    const { archive, captures } = this.#options;
+    if (moments === undefined) return captures.take(request);
+    if (archive === undefined || owner === undefined) throw new Error('the node keeps no earlier data');
+    return archive.capture(owner.namespace, request, moments);
   }
 
   /** Gives a copy of a stack one part of a snapshot that stays. No pod can change it, so it needs no capture. */

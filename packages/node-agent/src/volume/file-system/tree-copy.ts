@@ -14,8 +14,8 @@ import { requireWithoutLinks, rsyncTreeOptions } from './tree-commands.ts';
 const program = fileURLToPath(new URL('./block-comparison-program.ts', import.meta.url));
 /** The directory of the lists, in the target. */
 const listsName = '.conversion';
-/** Work in progress that its owner repeats or has given up. */
-const skipped = [listsName, '.captures', '.ending-*', '.verify-*', 'lost+found'];
+/** Work in progress that its owner repeats or has given up, and the archive, whose clones would become full copies. */
+const skipped = [listsName, '.archive', '.captures', '.ending-*', '.verify-*', 'lost+found'];
 
 const confine = (path: string, access: 'ro' | 'rw'): string => `mount -n --bind ${path} ${path}
 ${requireWithoutLinks(path, 'a conversion', access)}`;

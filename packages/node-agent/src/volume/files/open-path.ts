@@ -156,6 +156,12 @@ export class OpenPath implements AsyncDisposable {
     return await open(existing.#self(), O_RDWR | O_APPEND);
   }
 
+  /** Opens a regular file with these flags of open(2). Never opens a pipe or a device. */
+  async openFile(flags: number): Promise<FileHandle> {
+    if (!(await this.stat()).isFile()) throw new Error('expected a regular file');
+    return await open(this.#self(), flags);
+  }
+
   /** Rejects with the end of a sentence about the file. Never opens a pipe or a device. */
   async readText(bytesMax: number): Promise<string> {
     const stats = await this.stat();
@@ -168,8 +174,7 @@ export class OpenPath implements AsyncDisposable {
 
   /** The content of a regular file. Never opens a pipe or a device. */
   async *chunks(): AsyncGenerator<Buffer> {
-    if (!(await this.stat()).isFile()) throw new Error('expected a regular file');
-    await using file = await open(this.#self(), constants.O_RDONLY);
+    await using file = await this.openFile(constants.O_RDONLY);
     for await (const chunk of file.createReadStream({ autoClose: false })) {
       this.#onProgress();
       yield chunk;

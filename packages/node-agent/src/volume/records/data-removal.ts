@@ -14,8 +14,11 @@ export interface RemovalPorts {
 /** Where the prepared trees of a volume are, relative to `volumes`. */
 export const preparedTreesOf = (name: string): string => `.captures/prepared/${name}`;
 
+/** Where the earlier data of stacks is, relative to `volumes`. */
+export const archiveName = '.archive';
+
 /** No pod mounts these. */
-const temporaryName = /^\.(?:captures(?:\/|$)|ending-|restore-|verify-)/;
+const temporaryName = /^\.(?:archive\/.|captures(?:\/|$)|ending-|restore-|verify-)/;
 
 /**
  * The only function that removes a directory from the disk of the volumes. `name` is relative to `volumes`. Resolves

@@ -91,6 +91,7 @@ export class VolumeSpace {
   readonly #running = new Set<RunningWork>();
   readonly #stopped = new Map<string | undefined, StoppedWork>();
   #reclaimable: () => Promise<readonly Reclaimable[]> = async () => [];
+  #reclaimableFirst: () => readonly Reclaimable[] = () => [];
   readonly #caches: (() => Promise<void>)[] = [];
   #reclaimsAfterMs = Number.NEGATIVE_INFINITY;
 
@@ -105,6 +106,11 @@ export class VolumeSpace {
       if (this.#options.world.clock.monotonicMs() < this.#reclaimsAfterMs) return;
       if (this.#running.size === 0 && !this.#reclaiming.isLocked('')) void this.#reclaim(undefined);
     });
+  }
+
+  /** These directories go before those of `reclaimFrom`. */
+  reclaimFirst(list: () => readonly Reclaimable[]): void {
+    this.#reclaimableFirst = list;
   }
 
   /** `drop` removes what only saves time. It runs whenever space is short, before anything else is removed. */
@@ -243,11 +249,12 @@ export class VolumeSpace {
     const reclaim = async (): Promise<void> => {
       if (!(await isShort())) return;
       await this.#dropCaches();
-      const directories = await this.#reclaimable();
+      const directories = [...this.#reclaimableFirst(), ...(await this.#reclaimable())];
       if (neededBytes !== undefined) {
         let totalBytes = (await logs?.bytes()) ?? 0;
-        for (const { path } of directories) totalBytes += await sizeOf(path);
-        if (totalBytes < (await missingBytes())) return;
+        const wantedBytes = await missingBytes();
+        for (const { path } of directories) if (totalBytes < wantedBytes) totalBytes += await sizeOf(path);
+        if (totalBytes < wantedBytes) return;
       }
       const bytes = await missingBytes();
       if (bytes > 0) await logs?.release(withMargin(bytes));

@@ -1,5 +1,5 @@
 import { addAbortListener, once } from 'node:events';
-import type { HostCommands } from '../host/host-commands.ts';
+import type { HostCommands } from './host-commands.ts';
 
 const errorLengthMax = 500;
 
