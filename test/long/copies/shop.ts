@@ -16,6 +16,8 @@ export interface ShopChange {
   readonly version?: string;
   readonly migration?: string;
   readonly host?: string;
+  /** Further named volumes. */
+  readonly volumes?: readonly string[];
   /** Replaces keys of services. */
   readonly services?: Readonly<Record<string, object>>;
 }
@@ -23,7 +25,7 @@ export interface ShopChange {
 /** `$` is doubled, so that Compose leaves it alone. */
 export const script = (body: string): readonly string[] => ['sh', '-ec', body.replaceAll('$', '$$$$')];
 
-const database = `[ -e $PGDATA ] || { initdb -A trust --no-sync >/dev/null; echo 'host all all all trust' >>$PGDATA/pg_hba.conf; }
+export const database = `[ -e $PGDATA ] || { initdb -A trust --no-sync >/dev/null; echo 'host all all all trust' >>$PGDATA/pg_hba.conf; }
 exec postgres -c listen_addresses='*' -c jit=off -k /tmp`;
 
 const site = `trap 'exit 0' TERM
@@ -40,6 +42,7 @@ function shopFile({
   migration = schema,
   services: changed = {},
   version = '1',
+  volumes = [],
 }: ShopChange): object {
   const client = { image, environment: { PGHOST: 'db', PGUSER: 'postgres' } };
   const migrated = { migrate: { condition: 'service_completed_successfully' } };
@@ -65,7 +68,8 @@ function shopFile({
     },
   };
   const merged = Object.entries(services).map(([name, keys]) => [name, { ...keys, ...changed[name] }]);
-  return { services: { ...changed, ...Object.fromEntries(merged) }, volumes: { data: {} } };
+  const named = Object.fromEntries(['data', ...volumes].map((name) => [name, {}]));
+  return { services: { ...changed, ...Object.fromEntries(merged) }, volumes: named };
 }
 
 export interface ShopSuite {
@@ -82,11 +86,11 @@ export interface ShopSuite {
   untilNoCopy(own: readonly string[]): Promise<void>;
 }
 
-export async function shopSuite(nodes: number): Promise<ShopSuite> {
+export async function shopSuite(nodes: number, ...clusterFlags: readonly string[]): Promise<ShopSuite> {
   const directory = await mkdtemp(join(tmpdir(), 'berth-copies-'));
   const cluster = suiteWithCluster(async (each) => {
     await buildProgramsImage();
-    await each.dev('up', '--dcs', '1', '--servers', '1', '--nodes', String(nodes), '--port', '0');
+    await each.dev('up', '--dcs', '1', '--servers', '1', '--nodes', String(nodes), '--port', '0', ...clusterFlags);
   });
   afterAll(
     async () => void (await Promise.all([rm(directory, { recursive: true, force: true }), removeProgramsImage()])),
