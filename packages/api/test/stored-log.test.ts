@@ -71,6 +71,12 @@ test('pieces continue a base up to the first hole, and only if they reach its en
     '20@200',
     '30@300',
   ]);
+  const idle = { untilMs: 900 };
+  expect(ends(batch(20, 30, idle), batch(15, 20, idle), batch(15, 19, idle), batch(16, 19, idle))).toEqual([
+    '19@900',
+    '20@900',
+    '30@900',
+  ]);
   expect([ends(batch(10, 17)), ends(batch(16, 30)), ends(batch(10, 18))]).toEqual([[], [], ['18@180']]);
   expect(ends(batch(18, 18, { untilMs: 900 }), batch(18, 18, { untilMs: 800 }), batch(0, 15), batch(15, 18))).toEqual([
     '15@150',
@@ -88,12 +94,14 @@ test('a backup continues with the last snapshot of each batch, up to a hole or j
     'backup, a 10-20, a 20-30, a 30-40',
   ]);
   expect([way([]), way(log, [], 179), way(log, [], 180)]).toEqual([undefined, undefined, 'backup, a 10-20, a 20-30']);
+  expect(way([batch(10, 20), batch(10, 19, { untilMs: 200 })])).toBe('backup, a 10-20');
   expect(way([batch(10, 20, { untilMs: 900, snapshot: 'idle' }), batch(10, 20)])).toBe('backup, idle');
 });
 
 test('a later base bridges a hole, and is otherwise not downloaded', () => {
   expect(way(log.toSpliced(4, 1), [base(42)])).toBe('base 42, a 40-50');
   expect(way(log, [base(42), base(2)])).toMatch(/^backup/);
+  expect(storedRecovery(saved, { batches: log, bases: [] }, { namespaceUids: ['shop'] })).not.toHaveProperty('base');
   expect(way([batch(0, 12)], [base(2), base(3, { endMs: 180 })])).toBeUndefined();
 });
 

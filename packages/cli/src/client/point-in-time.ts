@@ -11,11 +11,14 @@ const dayMs = 86_400_000;
 export function parsePointInTime(text: string, nowMs: number): string {
   const wanted = text.trim();
   if (/^\d{1,15}$/.test(wanted)) return wanted;
+  return parsePastTime(text, nowMs, 'a time such as 02:13, "2026-03-29 02:13" or -10m, or a revision');
+}
+
+/** Like `parsePointInTime`, without revisions. `expected` describes the forms in an error. */
+export function parsePastTime(text: string, nowMs: number, expected: string): string {
+  const wanted = text.trim();
   const wallMs = agoMs(wanted, nowMs) ?? timeOfDayMs(wanted, nowMs) ?? dateMs(wanted);
-  if (wallMs === undefined)
-    throw new InvalidArgumentError(
-      `expected a time such as 02:13, "2026-03-29 02:13" or -10m, or a revision, got "${text}"`,
-    );
+  if (wallMs === undefined) throw new InvalidArgumentError(`expected ${expected}, got "${text}"`);
   if (wallMs > nowMs) throw new InvalidArgumentError(`"${text}" is in the future`);
   return new Date(wallMs).toISOString();
 }

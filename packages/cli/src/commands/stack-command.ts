@@ -209,7 +209,7 @@ function addReleases(stack: Command, withStack: WithStack): void {
     .option(
       '--at <time>',
       'with --data, return to this moment instead, e.g. 14:03:20, 10m or "2026-03-29 02:13"',
-      momentFlag,
+      (text) => ({ text, wallMs: momentFlag(text) }),
     )
     .option(
       '--volume <name>',

@@ -1,6 +1,6 @@
 import { parseDurationMs } from '@berth/api/basics';
-import { type Command, InvalidArgumentError } from 'commander';
-import { pointInTimeFlag } from '../client/point-in-time.ts';
+import type { Command } from 'commander';
+import { parsePastTime } from '../client/point-in-time.ts';
 
 /** The same times select requests, log lines and the entries of a timeline. `things` names them in the help. */
 export function withTimeFlags(command: Command, things: string): Command {
@@ -13,9 +13,8 @@ export function withTimeFlags(command: Command, things: string): Command {
 function rangeTime(text: string): string {
   const ago = text.replace(/^-/, '');
   if (parseDurationMs(ago) !== undefined) return ago;
-  if (/\d:\d/.test(text)) return pointInTimeFlag(text);
-  if (/^\d{4}-\d\d-\d\d$/.test(text)) return pointInTimeFlag(`${text} 00:00`);
-  throw new InvalidArgumentError(`expected a time such as 2h, 02:13 or "2026-03-29 02:13", got "${text}"`);
+  const time = /^\d{4}-\d\d-\d\d$/.test(text) ? `${text} 00:00` : text;
+  return parsePastTime(time, Date.now(), 'a time such as 2h, 02:13 or "2026-03-29 02:13"');
 }
 
 /** The parser of `--at` for the data of a stack. It takes the times of `--since`, and gives milliseconds. */

@@ -16,7 +16,7 @@ import {
 } from '@berth/stack';
 import { itemsOf } from '../volume/volume-access.ts';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
-import { momentOfRestore, planMomentRollback } from './moment-rollback.ts';
+import { momentOfRestore, planMomentRollback, type TypedMoment } from './moment-rollback.ts';
 import { release } from './release.ts';
 import { ReviewDialogue } from './review-dialogue.ts';
 import {
@@ -35,7 +35,7 @@ interface DataRollbackOptions extends RollbackOptions, SetChoice {
   /** Default: all volumes of the snapshots. */
   readonly volume?: readonly string[] | undefined;
   /** The moment to return to, instead of the snapshots of a release. */
-  readonly at?: number | undefined;
+  readonly at?: TypedMoment | undefined;
 }
 
 /** `berth stack rollback --data`. The cluster switches the volumes, writes the release, and only then unlocks them. */
@@ -58,7 +58,8 @@ async function planDataRollback(
   const { terminal } = context;
   const releases = await stackReleases(context, { dryRun: true });
   const interrupted = await interruptedRestore(context, releases);
-  const atMs = options.at ?? (options.before === undefined ? interrupted && momentOfRestore(interrupted) : undefined);
+  const atMs =
+    options.at?.wallMs ?? (options.before === undefined ? interrupted && momentOfRestore(interrupted) : undefined);
   if (atMs !== undefined)
     return await planMomentRollback(context, { ...options, atMs, interrupted, releases }, dialogue);
   const set = await chosenSet(context, releases, options, interrupted);

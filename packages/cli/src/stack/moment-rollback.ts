@@ -20,7 +20,14 @@ import type { ReviewDialogue } from './review-dialogue.ts';
 import type { StackContext } from './stack-context.ts';
 import { type RollbackOptions, reviewRollback } from './stack-rollback.ts';
 
+export interface TypedMoment {
+  readonly text: string;
+  readonly wallMs: number;
+}
+
 export interface MomentOptions extends RollbackOptions {
+  /** Absent if the command only finishes an interrupted one. */
+  readonly at?: TypedMoment | undefined;
   readonly atMs: number;
   readonly volume?: readonly string[] | undefined;
   readonly releases: readonly Release[];
@@ -99,7 +106,9 @@ export async function planMomentRollback(
   const effect = done
     ? `An interrupted command has returned the data of ${stack} to ${localTime(atMs)}, which stays as it is now`
     : `The data of ${stack} returns to ${localTime(atMs)}, and the services that mount it restart. All later writes are set aside: ${names.map(partTitle).join(', ')}`;
-  const findings = [...reviewed.findings, finding('earlier-data', new Date(atMs).toISOString(), effect)];
+  // A time such as `10m` means another moment when the user repeats the command with --accept.
+  const subject = options.at?.text ?? new Date(atMs).toISOString();
+  const findings = [...reviewed.findings, finding('earlier-data', subject, effect)];
   const isConfirmed = await dialogue.confirm({ ...reviewed, findings }, summary);
   if (!isConfirmed || !reviewed.checked) return Number(!options.dryRun);
   const data = {

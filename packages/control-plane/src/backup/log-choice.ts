@@ -14,10 +14,9 @@ export interface LogWish {
 
 /** A restore can give a volume or a host directory another name, so its base is found by its snapshot. */
 export function logBasesOf(volume: SavedVolume, { volumes }: Pick<Manifest, 'volumes'>): LogRecovery['bases'] {
-  const snapshotsOf = (each: SavedVolume) => [each, ...(each.hostDirectories ?? [])].map(({ snapshot }) => snapshot);
-  const own = snapshotsOf(volume);
+  const own = [volume, ...(volume.hostDirectories ?? [])].map(({ snapshot }) => snapshot);
   const bases = volumes
-    .filter((each) => each.namespace === volume.namespace && snapshotsOf(each).some((id) => own.includes(id)))
+    .filter((each) => each.namespace === volume.namespace)
     .flatMap((saved) =>
       (parseSavedServers(saved.servers) ?? []).flatMap(({ hostPath, log }) => {
         const place = hostPath === undefined ? saved : saved.hostDirectories?.find(({ path }) => path === hostPath);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { CatalogEntry, SavedVolume } from '../../src/backup/backup-catalog.ts';
-import { logBasesOf, logRecovery } from '../../src/backup/log-choice.ts';
+import { logBasesOf, logLimitMs, logRecovery } from '../../src/backup/log-choice.ts';
 
 const history = {
   id: 'a',
@@ -35,7 +35,7 @@ const choice = (at: string | undefined, isLost: boolean, later?: Partial<Catalog
   );
 
 test('by default, only the newest backup of lost data gets the log', () => {
-  expect(choice(undefined, true)).toEqual({ bases: [{ ...log, snapshot: 'db' }], namespaceUid: 'uid' });
+  expect(choice(undefined, true)).toStrictEqual({ bases: [{ ...log, snapshot: 'db' }], namespaceUid: 'uid' });
   expect(choice(undefined, false)).toBeUndefined();
   expect([{}, { scope: 'Cluster', namespace: 'kube-system' }].map((later) => choice(undefined, true, later))).toEqual([
     undefined,
@@ -49,6 +49,7 @@ test('--at decides instead, and a time before the backup is refused', () => {
   expect([choice('backup', true), choice('end', false, {})?.bases.length]).toEqual([undefined, 1]);
   expect([choice('1970-01-01T00:00:10Z', false)?.untilMs, choice('end', false)?.untilMs]).toEqual([10_000, undefined]);
   expect(() => choice('1970-01-01T00:00:09Z', true)).toThrow('use an earlier backup');
+  expect(['backup', '1970-01-01T00:00:10.0009Z'].map((at) => logLimitMs({ at, entry }))).toEqual([undefined, 10_000]);
   expect(() => choice('soon', true)).toThrow('at: expected backup, end or an RFC 3339 time, got "soon"');
   const plain = volumeOf('files', [{ ...server, log: undefined }]);
   expect(
@@ -69,11 +70,12 @@ test('a base belongs to the snapshot that has its data directory, under whatever
   const volumes = [
     volume,
     ...pins,
+    volumeOf('gone', [{ ...server, hostPath: '/srv/left-out' }]),
     volumeOf('files', [server], { namespace: 'blog' }),
     { ...volumeOf('old', []), servers: undefined },
   ] as SavedVolume[];
   const snapshots = (own: SavedVolume) => logBasesOf(own, { volumes }).map(({ snapshot }) => snapshot);
-  expect([volume, ...pins, volumeOf('pg', []), volumeOf('files', []), volumeOf('old', [])].map(snapshots)).toEqual([
+  expect([volume, ...pins, volumeOf('pg', []), volumeOf('files', []), volumeOf('gone', [])].map(snapshots)).toEqual([
     ['db'],
     ['pg'],
     ['pg'],

@@ -5,10 +5,15 @@ import { type Base, coverageOf, type History, openHistory, type PartRecord } fro
 const dayMs = 86_400_000;
 const snapshotsKeptMs = dayMs;
 const logKeptMs = 7 * dayMs;
-/** Without reflinks, each base is a full copy. */
-const copiedBasesMax = 2;
+/** Without reflinks, each base is a full copy, so only this many stay beside those that the last day needs. */
+const copiedBasesKept = 2;
 /** The snapshots of releases are thinned below twice the reserve, and the archive gives way before them. */
 const reserveFactor = 2.25;
+
+interface BaseAges {
+  readonly keptMs: number;
+  readonly denseMs: number;
+}
 
 export interface RetentionFacts {
   readonly nowMs: number;
@@ -16,8 +21,8 @@ export interface RetentionFacts {
   readonly isCloned: boolean;
 }
 
-/** A base serves the moments until the next one. Beyond the last day, one of each day suffices. */
-function keptBases(history: History, { nowMs }: RetentionFacts): readonly Base[] {
+/** A base serves the moments until the next one. For moments older than `denseMs`, one of each day suffices. */
+function keptBases(history: History, nowMs: number, { denseMs, keptMs }: BaseAges): readonly Base[] {
   const dayOf = ({ endMs }: Base): number => Math.floor(endMs / dayMs);
   return coverageOf(history)
     .filter(({ base, batches, untilMs }, at, all) => {
@@ -25,8 +30,8 @@ function keptBases(history: History, { nowMs }: RetentionFacts): readonly Base[]
         each?.batches.at(-1) === batches.at(-1) ? each?.base : undefined,
       );
       const servesUntilMs = after?.endMs ?? untilMs;
-      const isSpare = before !== undefined && dayOf(before) === dayOf(base) && nowMs - servesUntilMs > dayMs;
-      return nowMs - servesUntilMs < logKeptMs && !isSpare;
+      const isSpare = before !== undefined && dayOf(before) === dayOf(base) && nowMs - servesUntilMs >= denseMs;
+      return nowMs - servesUntilMs < keptMs && !isSpare;
     })
     .map(({ base }) => base);
 }
@@ -34,7 +39,9 @@ function keptBases(history: History, { nowMs }: RetentionFacts): readonly Base[]
 /** The directories that are too old, or that nothing can use. */
 export function expiredDirectories({ histories, snapshots }: PartRecord, facts: RetentionFacts): readonly string[] {
   const { isCloned, nowMs } = facts;
-  const kept = histories.flatMap((each) => keptBases(each, facts)).slice(isCloned ? 0 : -copiedBasesMax);
+  const basesFor = (ages: BaseAges): readonly Base[] => histories.flatMap((each) => keptBases(each, nowMs, ages));
+  const ofWeek = basesFor({ keptMs: logKeptMs, denseMs: dayMs });
+  const kept = isCloned ? ofWeek : [...basesFor({ keptMs: dayMs, denseMs: 0 }), ...ofWeek.slice(-copiedBasesKept)];
   const ofHistories = histories.flatMap((history) => {
     const needed = coverageOf(history).flatMap(({ base, batches }) => (kept.includes(base) ? batches : []));
     const uploads = Object.values(history.uploads);
@@ -56,7 +63,7 @@ export interface Removable {
   readonly timeMs: number;
 }
 
-const ranks: readonly Removable['rank'][] = ['older', 'newest', 'current'];
+const ranks = { older: 0, newest: 1, current: 2 } as const;
 
 export function removableIn(record: PartRecord): readonly Removable[] {
   const open = openHistory(record);
@@ -78,7 +85,7 @@ export function removableIn(record: PartRecord): readonly Removable[] {
 }
 
 export function byRemovalOrder(one: Removable, other: Removable): number {
-  return ranks.indexOf(one.rank) - ranks.indexOf(other.rank) || one.timeMs - other.timeMs;
+  return ranks[one.rank] - ranks[other.rank] || one.timeMs - other.timeMs;
 }
 
 /** The space that the part's own writes can take because of its clones, also while no agent runs. */

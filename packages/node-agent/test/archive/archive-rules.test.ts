@@ -97,7 +97,8 @@ test('a range needs a base and its log without a hole, and says why it ends', ()
     '6-10',
   ]);
   expect([hours(record([history([0, 9], [])])), hours(record([history([0, 9], [8])]), 8 * hourMs)]).toEqual([[], []]);
-  expect(rangesOf(record([history([0, 9], [8])]), 8 * hourMs + 1)).toHaveLength(1);
+  const sinceMs = 8 * hourMs + 1;
+  expect(rangesOf(record([history([0, 9], [8])]), sinceMs)).toStrictEqual([{ sinceMs, untilMs: sinceMs }]);
 });
 
 test('an ended history goes with its last directory, and an open one stays', () => {
@@ -145,6 +146,8 @@ test('a base is due without a usable one, after much log, a changed setting or a
     true,
     true,
   ]);
+  const twice = history([0, 30], [0, 29]);
+  expect(needsBase(twice, { ...facts, nowMs: 30 * hourMs })).toBe(false);
   const [rest, much] = [15 * minuteMs, 256 * 2 ** 20];
   expect([due(rest, { bytes: much }), due(rest - 1, { bytes: much }), due(rest, { bytes: much - 1 })]).toEqual([
     true,
@@ -188,9 +191,23 @@ test('an idle database keeps its only base, and an ended history goes after a we
   expect(named('base', expired(record([without(history([0, 60], [0, 4]), 'log 2')]), 60))).toEqual([]);
 });
 
-test('without reflinks, two bases stay', () => {
-  const own = record([history([0, 3], [0, 1], { endedBecause: 'a rollback' }), history([4, 6], [4])]);
-  expect([expired(own, 6, false), expired(own, 6)]).toEqual([['base 0'], []]);
+test('without reflinks, the last two bases stay, and every moment of the last day, also after two rollbacks', () => {
+  const ended = { endedBecause: 'a rollback' };
+  const own = record([history([0, 3], [0, 1], ended), history([3, 4], [3], ended), history([4, 6], [4])]);
+  expect([expired(own, 6, false), expired(own, 6)]).toEqual([['base 1'], []]);
+  expect(named('base', expired(own, 27, false))).toEqual([0, 1]);
+  const afterHole = record([without(history([0, 9], [0, 4, 7, 8]), 'log 2')]);
+  expect(expired(afterHole, 9, false)).toEqual([]);
+});
+
+test('without reflinks, a base each hour never takes more than four copies, and leaves a day', () => {
+  let bases: readonly number[] = [];
+  for (let hour = 1; hour < 100; hour++) {
+    const own = record([history([0, hour], [...bases, hour - 1])]);
+    bases = named('base', directoriesOf(withoutDirectories(own, new Set(expired(own, hour, false)))));
+    expect([bases.length <= 4, (bases[0] ?? hour) <= Math.max(0, hour - 24)], `hour ${hour}`).toEqual([true, true]);
+  }
+  expect(bases).toEqual([72, 96, 97, 98]);
 });
 
 test('log without a base stays for a day, and for a week while a target lacks it', () => {
@@ -325,4 +342,6 @@ test('a target counts only with a backup or a base that its log continues, and g
     undefined,
   ]);
   expect(baseHour({ ...whole, ...uploaded(2, { base: base(0) }) }, weekMs)).toBeUndefined();
+  expect(baseHour(without(history([0, 4], [0], uploaded(2)), 'log 2'))).toBeUndefined();
+  expect(reach(withBatch(history([0, 4], [], backedUp(0)), target, batch(0)))).toBe(1);
 });

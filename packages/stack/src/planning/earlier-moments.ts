@@ -57,7 +57,7 @@ export async function partsAt(
     [
       `the stack ${context.stack} has no data of ${format(atMs)}. ${shown.length > 0 ? 'Its servers have:' : 'It has no volumes that backups cover.'}`,
       ...shown.map((part) => `  ${partTitle(part.name)}: ${archiveText(part, format)}.`),
-      `For an earlier time, "${stackCommandLine('open', context)} --backup NAME --at TIME" starts from a backup`,
+      `If "berth backup list" shows a backup from before that time, "${stackCommandLine('open', context)} --backup NAME --at TIME" starts from it`,
     ].join('\n'),
   );
 }

@@ -10,5 +10,5 @@ export function releaseAt<T extends Pick<ReleaseSummary, 'number' | 'result' | '
   const index = releases.slice(0, count).findLastIndex(({ result }) => result === 'served');
   const since = releases.slice(index, count + 1);
   const isComplete = since.every(({ number }, at) => number === (since[0]?.number ?? 0) + at);
-  return index >= 0 && isComplete ? releases[index] : undefined;
+  return isComplete ? releases[index] : undefined;
 }
