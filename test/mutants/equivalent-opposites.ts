@@ -6,6 +6,9 @@ const anyCause = 'Changes only which of several causes the message names.';
 export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'api/src/archive/stored-log.ts': { 'storedRecovery: later.find -> findLast': uniqueKey },
   'control-plane/src/backup/log-choice.ts': { 'logBasesOf: saved.hostDirectories?.find -> findLast': uniqueKey },
+  'node-agent/src/archive/archive-retention.ts': {
+    'keptBases: Math.floor -> ceil': 'Moves the end of a day by a millisecond.',
+  },
   'node-agent/src/archive/part-record.ts': { 'openHistory: histories.find -> findLast': 'Only one history is open.' },
   'stack/src/traffic/traffic-verdict.ts': {
     'sharedAddress: [...visitors].find -> findLast': 'Only one visitor can have more than half of the requests.',

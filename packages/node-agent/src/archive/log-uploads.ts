@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { type ArchiveTarget, type LogOrigin, type LogUpload, logTag } from '@berth/api/archive';
 import type { LogBase } from '@berth/api/databases';
-import type { Repository } from '@berth/restic';
+import { type Repository, ResticError } from '@berth/restic';
 import { baseDataName } from './base-copy.ts';
 import { type Base, type Batch, coverageOf, type History, type LogTip, type Upload } from './part-record.ts';
 import type { PartStore } from './part-store.ts';
@@ -81,7 +81,14 @@ export async function uploadBatch({ access, signal, store, target }: UploadReque
   await store.read([directory], signal, async (own) => {
     const { epoch, namespaceUid, repository } = await access();
     const tags = [logTag({ history: history.identity, namespaceUid, epoch, fromLsn, toLsn, untilMs })];
-    await repository('log', own).backup(store.hostPath(directory), { tags });
+    try {
+      await repository('log', own).backup(store.hostPath(directory), { tags });
+    } catch (error) {
+      // The leader creates the repository and then adds the nodes' password, while the node already tries.
+      const isEarly = error instanceof ResticError && ['no-repository', 'wrong-password'].includes(error.failure);
+      if (!isEarly || store.record.histories.some((each) => uploadOf(each, target))) throw error;
+      throw new Error('the repository for the log has not been created yet');
+    }
   });
   await store.changeHistory(history.identity.id, (current) => withBatch(current, target, batch));
   return true;

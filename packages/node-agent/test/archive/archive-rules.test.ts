@@ -180,6 +180,8 @@ test('every moment of a week stays, with all bases of the last day and one of ea
   expect(named('base', directoriesOf(left))).toEqual([72, 96, 120, 144, 168, 192, 204, 216, 228]);
   expect([named('log', directoriesOf(left)).at(0), rangesOf(left, undefined).length]).toEqual([72, 1]);
   expect(expired(left, 240)).toEqual([]);
+  const dayAfter = (ms: number) => expiredDirectories(left, { nowMs: base(216).endMs + dayMs + ms, isCloned: true });
+  expect([named('base', dayAfter(-1)), named('base', dayAfter(0))]).toEqual([[], [204]]);
 });
 
 test('an idle database keeps its only base, and an ended history goes after a week', () => {
