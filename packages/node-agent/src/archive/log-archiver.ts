@@ -220,6 +220,8 @@ function problemText(step: Step, error: unknown): string {
   const text = failureText(error);
   if (step === 'upload' || step === 'stored base' || error instanceof LogGap) return text;
   if (error instanceof UnsupportedServer) return `the log of this PostgreSQL cannot be archived: ${text}`;
+  if (/password authentication failed|no password supplied/.test(text))
+    return "PostgreSQL refuses Berth's login. Set the service's POSTGRES_PASSWORD to the present password of POSTGRES_USER, and deploy the stack";
   if (step === 'log') return `the log of PostgreSQL cannot be read: ${text}`;
   return error instanceof SpaceRefusal ? text : `the data directory cannot be copied: ${text}`;
 }

@@ -13,7 +13,7 @@ import { type ServerContainer, serverShell } from '../copy-data/readers/server-r
  */
 const scripts = {
   log: `mode=replication=true
-case $(client -d "$mode" -c '' 2>&1) in *pg_hba.conf*) mode='replication=database dbname=postgres' ;; esac`,
+case $(client -d "$mode" -c IDENTIFY_SYSTEM 2>&1) in *pg_hba.conf*) mode='replication=database dbname=postgres' ;; esac`,
   sql: "mode='replication=database dbname=postgres'",
 } as const;
 
