@@ -1,7 +1,8 @@
 // Measures the archive of PostgreSQL's log. Needs root, Docker, PostgreSQL, MariaDB, SQLite, busybox and restic.
 //
 //   --part throughput   pgbench with the archive, without it, and with pg_receivewal instead (--rounds, --seconds)
-//   --part open         `berth stack open --at` after a day of five writes a second (--gigabytes, --writes)
+//   --part open         `berth stack open --at` after a day of five writes a second (--gigabytes, --writes);
+//                       with the default 20 GB, it needs about 100 GB of free disk
 //   --part pgbackrest   the same data and moments with pgBackRest, without containers
 //   --part target       the requests and bytes of an hour at five writes a second; needs rclone 1.65
 
