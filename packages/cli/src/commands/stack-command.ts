@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { TimeFlags } from '../client/time-range.ts';
 import type { RequestFlags } from '../requests/request-commands.ts';
+import type { TypedMoment } from '../stack/moment-rollback.ts';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
 import type { ProjectFlags } from '../stack/stack-project.ts';
 import type { ListFlags } from '../terminal/list-output.ts';
@@ -30,7 +31,7 @@ import { momentFlag, withTimeFlags } from './time-flags.ts';
 interface RollbackFlags extends WaitFlags {
   readonly data: boolean;
   readonly before?: number;
-  readonly at?: number;
+  readonly at?: TypedMoment;
   readonly volume?: readonly string[];
   readonly dryRun: boolean;
   readonly verbose: boolean;
