@@ -20,7 +20,7 @@ import {
   type NodeFacts,
   nodeStatus,
 } from '../../../node-agent/src/node/node-status.ts';
-import { openVolumeTasks } from '../../../node-agent/src/node-backups.ts';
+import { openVolumeTasks, resticHost } from '../../../node-agent/src/node-backups.ts';
 import { openVolumeCopies } from '../../../node-agent/src/node-volume-copies.ts';
 import { NodeSections } from '../../../node-agent/src/session/node-sections.ts';
 import { TunnelHandler } from '../../../node-agent/src/tunnel/tunnel-handler.ts';
@@ -181,7 +181,8 @@ async function openStorage(
     podManager: { pods: () => [] },
     watch: { health: { engineResponds: true } },
   } as never;
-  const volumeTasks = openVolumeTasks({ dataDir, runtimeDir: dataDir } as never, work, world, log);
+  const restic = resticHost({ dataDir, runtimeDir: dataDir } as never, work, world);
+  const volumeTasks = openVolumeTasks({ restic, work, world, log } as never);
   const link = { identity: () => agent.identity, servers: () => [server], world, log };
   const { sender } = stack.use(await openVolumeCopies({ ...link, session: {}, volumeTasks, work } as never));
   const pages = createServer(async (request, response) => {

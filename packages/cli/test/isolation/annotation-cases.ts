@@ -55,6 +55,7 @@ export const annotationValues: Annotations = {
   'berth.dev/refused-router': 'unknown rule',
   'berth.dev/request-match': '{"pathPattern":".*","method":"GET"}',
   'berth.dev/snapshot-group': JSON.stringify({ [`${first}/data`]: [`/srv/${first}`] }),
+  'berth.dev/snapshot-moments': JSON.stringify({ [`/srv/${first}`]: { kind: 'log', timeMs: 1 } }),
   'berth.dev/snapshot-part': `/srv/${first}`,
   'berth.dev/standby-pause': '1s',
   'berth.dev/target-ports': '{"http":[80,8080]}',
