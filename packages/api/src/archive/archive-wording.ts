@@ -50,8 +50,8 @@ export function archiveText({ archive, nodeName }: StackPart, format: TimeFormat
 }
 
 /** Follows the name of a part. */
-export function choiceText(choice: PartChoice | undefined, atMs: number, format: TimeFormat): string {
-  if (choice?.kind !== 'earlier') return 'has no earlier data for that moment, so its present data is used';
+export function choiceText(choice: PartChoice, atMs: number, format: TimeFormat): string {
+  if (choice.kind !== 'earlier') return 'has no earlier data for that moment, so its present data is used';
   if (choice.moment.kind === 'log') return `gets every commit from before ${format(atMs)}`;
   const { reachedMs } = choice;
   const note = reachedMs > atMs ? ', the first that is not older than the database' : '';

@@ -48,14 +48,8 @@ export async function proveBackup(
       ...limit,
     });
     terminal.line(`Starting ${stack} from the backup ${backup} in ${first.metadata.name}, a sealed copy`);
-    const copy = await followCopy(context, first, 'The proof ends, and its copy is deleted.');
-    const words = {
-      Failed: `The backup ${backup} has failed its proof`,
-      Inconclusive: `The backup ${backup} is not proven`,
-    };
-    codes.push(await reportVerdict(context, copy, words));
-    if (copy?.status?.phase === 'Passed') terminal.line(`The backup ${backup} is proven: ${stack} starts from it.`);
-    else if (copy !== undefined) suggestKeeping(context, copy);
+    const { code, copy } = await followProof(context, first, `The backup ${backup}`, `: ${stack} starts from it`);
+    codes.push(code);
     if (copy !== undefined) codes.push(await proveLog(context, copy));
   }
   return codes.includes(exitCodes.failed) ? exitCodes.failed : Math.max(...codes);
@@ -76,10 +70,20 @@ async function proveLog(context: StackContext, proof: StackCopy): Promise<number
   context.terminal.line(
     `Recovering to ${data.at} from the backup ${data.backup} and the log in ${first.metadata.name}`,
   );
+  return (await followProof(context, first, 'The archived log')).code;
+}
+
+/** `subject` begins the sentence of each verdict, and `detail` ends that of a passed proof. */
+async function followProof(
+  context: StackContext,
+  first: StackCopy,
+  subject: string,
+  detail = '',
+): Promise<{ readonly code: number; readonly copy: StackCopy | undefined }> {
   const copy = await followCopy(context, first, 'The proof ends, and its copy is deleted.');
-  const words = { Failed: 'The archived log has failed its proof', Inconclusive: 'The archived log is not proven' };
+  const words = { Failed: `${subject} has failed its proof`, Inconclusive: `${subject} is not proven` };
   const code = await reportVerdict(context, copy, words);
-  if (copy?.status?.phase === 'Passed') context.terminal.line('The archived log is proven.');
+  if (copy?.status?.phase === 'Passed') context.terminal.line(`${subject} is proven${detail}.`);
   else if (copy !== undefined) suggestKeeping(context, copy);
-  return code;
+  return { code, copy };
 }

@@ -49,7 +49,7 @@ function isNewest({ entries, entry }: LogWish, namespace: string): boolean {
 }
 
 /**
- * By default, the log follows the newest backup of data that is lost. Whoever replaces existing data, or chooses an
+ * By default, the log follows the newest backup of data that is lost. A user who replaces existing data, or chooses an
  * earlier backup, wants to undo something that the log would repeat.
  */
 export function logRecovery(

@@ -1,6 +1,6 @@
 // When a history continues, and when it needs another base.
 import type { ServerFacts } from './live-log.ts';
-import { coverageOf, type History } from './part-record.ts';
+import { currentBase, type History } from './part-record.ts';
 
 const minuteMs = 60_000;
 /** After this much log, a recovery would take longer than a few seconds. */
@@ -38,7 +38,7 @@ export interface BaseFacts {
 }
 
 export function needsBase(history: History, { configuredMs, hasReflinks, nowMs }: BaseFacts): boolean {
-  const { base } = coverageOf(history).findLast(({ isCurrent }) => isCurrent) ?? {};
+  const base = currentBase(history);
   if (base === undefined) return true;
   const ageMs = nowMs - base.endMs;
   if (ageMs < baseRestMs[hasReflinks ? 'cloned' : 'copied']) return false;

@@ -151,7 +151,7 @@ export class LogArchiver implements AsyncDisposable {
     const { clock } = this.#ports.world;
     const state = this.#steps.getOrInsert(`${step} ${target}`.trim(), {});
     if (state.running !== undefined || clock.monotonicMs() < (state.failure?.untilMs ?? 0)) return;
-    // Only the end of a promise is a problem of the node. A stack shows all others.
+    // The node reports only failed uploads and an interrupted history. `berth stack ps` shows all other failures.
     const isPromised = step === 'upload' || (step === 'log' && openHistory(this.#store.record) !== undefined);
     const subject = this.#subjectOf(target);
     const late = step === 'upload' ? this.#whenLate(state, subject) : undefined;

@@ -4,7 +4,7 @@ import { type ArchiveTarget, type LogOrigin, type LogUpload, logTag } from '@ber
 import type { LogBase } from '@berth/api/databases';
 import { type Repository, ResticError } from '@berth/restic';
 import { baseDataName } from './base-copy.ts';
-import { type Base, type Batch, coverageOf, type History, type LogTip, type Upload } from './part-record.ts';
+import { type Base, type Batch, currentBase, type History, type LogTip, type Upload } from './part-record.ts';
 import type { PartStore } from './part-store.ts';
 
 export interface UploadAccess extends Omit<LogOrigin, 'history'> {
@@ -50,7 +50,7 @@ function storedBase(history: History, target: ArchiveTarget): LogBase | undefine
 
 export function pendingBase(history: History, target: ArchiveTarget, nowMs: number): Base | undefined {
   const [upload, stored] = [uploadOf(history, target), storedBase(history, target)];
-  const { base } = coverageOf(history).findLast(({ isCurrent }) => isCurrent) ?? {};
+  const base = currentBase(history);
   if (upload === undefined || base === undefined || base.fromLsn < upload.fromLsn) return undefined;
   if (stored === undefined) return base;
   return nowMs - stored.endMs > storedBaseAgeMsMax && base.endMs > stored.endMs ? base : undefined;

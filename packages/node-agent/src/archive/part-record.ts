@@ -101,6 +101,11 @@ export function coverageOf({ bases, batches: all, tip }: History): readonly Cove
   });
 }
 
+/** The newest base whose log reaches the tip. */
+export function currentBase(history: History): Base | undefined {
+  return coverageOf(history).findLast(({ isCurrent }) => isCurrent)?.base;
+}
+
 /** `liveUntilMs` includes the log of the open history that is still in memory. */
 export function rangesOf({ histories }: PartRecord, liveUntilMs: number | undefined): readonly LogRange[] {
   return histories.flatMap((history) => {
